@@ -12,13 +12,15 @@ internal sealed class CommitTimes
     private Term? _term;
     private LogIndex _noted;
     private LogIndex _committed;
-    private bool _isWatching;
+
+    // The end of the log after the previous round, if that round had no listener.
+    private LogIndex _unwatched;
 
     /// <summary>Records the state of the server after a round that began at <paramref name="startedAt"/>.</summary>
     public void Note(IConsensus raft, in RaftStatus status, long startedAt)
     {
-        bool wasWatching = _isWatching;
-        _isWatching = true;
+        LogIndex unwatched = LogIndex.Min(_unwatched, status.LastIndex);
+        _unwatched = LogIndex.Zero;
         if (status.Role != RaftRole.Leader)
         {
             // From now on only other servers know whether and when the accepted entries are committed.
@@ -29,10 +31,10 @@ internal sealed class CommitTimes
 
         if (_term != status.Term)
         {
-            // Nothing watched this log while it grew, so the times of its entries are unknown.
+            // The times of entries are unknown if they came from other leaders, or while there was no listener.
             _taken.Clear();
             _term = status.Term;
-            _noted = wasWatching ? EndOfEarlierTerms(raft, status) : status.LastIndex;
+            _noted = EndOfUntimed(raft, status, unwatched);
             _committed = _noted;
         }
 
@@ -66,21 +68,19 @@ internal sealed class CommitTimes
     }
 
     /// <summary>Forgets all times while there is no listener. The next <see cref="Note"/> starts again.</summary>
-    public void Forget()
+    /// <param name="last">The end of the log after the round.</param>
+    public void Forget(LogIndex last)
     {
-        if (_isWatching)
-        {
-            _isWatching = false;
-            _taken.Clear();
-            _term = null;
-        }
+        _unwatched = last;
+        _taken.Clear();
+        _term = null;
     }
 
-    // A leader appends only entries of its own term, and all of them so far came in the round that made it the leader.
-    private static LogIndex EndOfEarlierTerms(IConsensus raft, in RaftStatus status)
+    // The entries of the leader's own term after the unwatched ones have all come in this round.
+    private static LogIndex EndOfUntimed(IConsensus raft, in RaftStatus status, LogIndex unwatched)
     {
         LogIndex last = status.LastIndex;
-        while (last > status.LogStart.Index && raft.IsOfTerm(last, status.Term))
+        while (last > LogIndex.Max(status.LogStart.Index, unwatched) && raft.IsOfTerm(last, status.Term))
         {
             last = last.Previous;
         }

@@ -160,7 +160,7 @@ public sealed partial class ServerMetrics : IDisposable
         PublishLeading(node);
         if (!_commitSeconds.Enabled || startedAt is not { } takenAt || node.Consensus is not { } raft)
         {
-            _commits.Forget();
+            _commits.Forget(node.Consensus?.LastIndex ?? LogIndex.Zero);
             return;
         }
 

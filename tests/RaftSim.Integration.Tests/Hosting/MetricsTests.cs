@@ -39,6 +39,21 @@ public sealed class MetricsTests
             Assert.Single(shown, measured => measured.Name == name && measured.Server == leader.Name).Value;
     }
 
+    // Goal: a command is timed even if the server has not had a round since the listener came.
+    [Fact]
+    public async Task A_new_listener_gets_the_time_of_the_very_next_commit()
+    {
+        await using LocalCluster cluster = await StartAsync("next-");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        for (int listener = 0; listener < 20; listener++)
+        {
+            await AddAsync(leader);
+            using Gauge gauge = new("next-");
+            await AddAsync(leader);
+            Assert.NotEmpty(gauge.Of("raftsim.commit.duration"));
+        }
+    }
+
     // Goal: the meters of two servers differ, because OpenTelemetry ends all instruments of equal meters when one of
     // them is disposed.
     [Fact]
