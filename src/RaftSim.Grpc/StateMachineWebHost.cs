@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
@@ -24,6 +25,16 @@ public static class StateMachineWebHost
         WebApplicationBuilder builder = BareWebHost.CreateBuilder(listen, HttpProtocols.Http2);
         builder.Services.AddSingleton(server);
         builder.Services.AddStateMachineEndpoints();
+
+        // The server is the same for all calls here. In a program's own web server, it may differ from one to the next.
+        builder.Services.AddSingleton<StateMachineService>();
+
+        // Clients of gRPC keep few and busy connections. Each saves a system call for each read, and a queue for each write.
+        builder.WebHost.UseSockets(static sockets =>
+        {
+            sockets.WaitForDataBeforeAllocatingBuffer = false;
+            sockets.IOQueueCount = 0;
+        });
         configure?.Invoke(builder);
         WebApplication app = builder.Build();
         app.MapStateMachine();

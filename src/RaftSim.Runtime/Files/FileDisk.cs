@@ -44,14 +44,20 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>Renames a file over another one. Tests replace this to simulate errors of the system.</summary>
     internal Action<string, string> Move { private get; init; } = FileMove.Move;
 
-    /// <summary>Called on the disk's thread after it has reported completions, and before it continues.</summary>
+    /// <summary>
+    /// Called on the disk's thread after it has reported completions, and before it continues. With it,
+    /// <see cref="Submit"/> does not wake that thread, so <see cref="Wake"/> must follow.
+    /// </summary>
     internal Action? Reported { private get; set; }
 
     /// <summary>The number of operations that wait for the disk's thread.</summary>
     internal int Depth => _queue.Count;
 
     /// <summary>Queues one operation. Throws <see cref="ObjectDisposedException"/> after <see cref="Dispose"/>.</summary>
-    public void Submit(in DiskOp op) => ObjectDisposedException.ThrowIf(!_queue.TryAdd(op), this);
+    public void Submit(in DiskOp op) => ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: Reported is null), this);
+
+    /// <summary>Wakes the disk's thread for the queued operations.</summary>
+    internal void Wake() => _queue.Wake();
 
     /// <summary>
     /// Carries out the queued operations, reports them, and releases the folder. Must not be called from the callback.

@@ -58,9 +58,12 @@ internal sealed class ApplyStage : IApplyStage
     {
         if (!_isStopping)
         {
-            _queue.TryAdd(new Job(entries, through, null, default, default));
+            _queue.TryAdd(new Job(entries, through, null, default, default), wakes: Posted is null);
         }
     }
+
+    /// <summary>Wakes the thread for the submitted commands. Only a stage with <see cref="Posted"/> needs this.</summary>
+    public void Wake() => _queue.Wake();
 
     /// <inheritdoc/>
     public void Query(ulong number, ReadOnlyMemory<byte> query)

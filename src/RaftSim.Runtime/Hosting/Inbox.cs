@@ -9,20 +9,26 @@ namespace RaftSim.Runtime;
 /// <remarks>
 /// While the server's thread sleeps, a thread that has posted inputs can borrow them and handle them itself. That saves the
 /// time until the other thread runs, which is most of the time of a commit when there is little load.
+/// <para>
+/// Requests can be held back, so that more of them share a round. They keep their order with all other requests.
+/// </para>
 /// </remarks>
 internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 {
     // After a burst the buffers shrink back to this.
     private const int CapacityKept = 4_096;
 
-    // An object for Monitor instead of a Lock, because Wait needs it.
-    private readonly object _gate = new();
+    private readonly List<(ulong Id, ServerRequest Request)> _held = [];
+    private readonly Lock _gate = new();
+    private readonly Signal _signal = new();
     private ServerInput[] _waiting = new ServerInput[64];
     private ServerInput[] _taken = new ServerInput[64];
     private int _count;
     private int _receivedCount;
     private int _takenCount;
     private MonoTime _deadline;
+    private MonoTime _sleepsUntil;
+    private MonoTime _heldUntil = MonoTime.Never;
     private bool _isAsleep;
     private bool _isWoken;
     private bool _isBorrowed;
@@ -35,33 +41,55 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         {
             lock (_gate)
             {
-                return _count;
+                return _count + _held.Count;
             }
         }
     }
+
+    /// <summary>The number of held requests. It is read without the gate, so it may be slightly outdated.</summary>
+    public int HeldCount => _held.Count;
 
     /// <summary>Posts a message from another server; false when it was dropped.</summary>
     /// <param name="envelope">The message.</param>
     /// <param name="wakes">Whether to wake the server's thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
-    public bool TryPostReceived(in Envelope envelope, bool wakes = true)
-    {
-        lock (_gate)
-        {
-            if (_isClosed || _receivedCount >= receivedMax)
-            {
-                return false;
-            }
-
-            _receivedCount++;
-            Add(ServerInput.Received(envelope), wakes);
-            return true;
-        }
-    }
+    public bool TryPostReceived(in Envelope envelope, bool wakes = true) => TryPost(ServerInput.Received(envelope), wakes);
 
     /// <summary>Posts an input that must not be lost; false when the server has stopped.</summary>
     /// <param name="input">The input.</param>
     /// <param name="wakes">Whether to wake the server's thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
     public bool TryPost(in ServerInput input, bool wakes = true)
+    {
+        bool isMessage = input.Kind == ServerInputKind.Received;
+        lock (_gate)
+        {
+            if (_isClosed || (isMessage && _receivedCount >= receivedMax))
+            {
+                return false;
+            }
+
+            if (input.Kind is ServerInputKind.Requested or ServerInputKind.StopRequested)
+            {
+                AddHeld();
+            }
+
+            Add(input);
+            _receivedCount += isMessage ? 1 : 0;
+            _isWoken |= wakes;
+        }
+
+        if (wakes)
+        {
+            _signal.Set();
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Holds a request back until <see cref="Release"/> or the next posted request, but no longer than the limit.
+    /// Returns false when the server has stopped.
+    /// </summary>
+    public bool TryHold(ulong id, ServerRequest request, Duration limit)
     {
         lock (_gate)
         {
@@ -70,8 +98,29 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            Add(input, wakes);
-            return true;
+            _held.Add((id, request));
+            if (_held.Count > 1)
+            {
+                return true;
+            }
+
+            _heldUntil = clock.Now + limit;
+            if (_sleepsUntil <= _heldUntil)
+            {
+                return true;
+            }
+        }
+
+        _signal.Set();
+        return true;
+    }
+
+    /// <summary>Posts the requests that were held back. <see cref="TryBorrow"/> must follow.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            AddHeld();
         }
     }
 
@@ -83,19 +132,30 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         // Releases the inputs of the last round, because entries and replies can be large.
         Array.Clear(_taken, 0, _takenCount);
-        lock (_gate)
+        _deadline = deadline;
+        while (true)
         {
-            _deadline = deadline;
-            while (_isBorrowed || (_count == 0 && !_isClosed && clock.Now < _deadline))
+            lock (_gate)
             {
-                _isAsleep = true;
-                _isWoken = _isBorrowed;
-                clock.Wait(_gate, _isBorrowed ? MonoTime.Never : _deadline);
-                _isAsleep = false;
+                MonoTime now = clock.Now;
+                if (now >= _heldUntil)
+                {
+                    AddHeld();
+                }
+
+                _isAsleep = _isBorrowed || (_count == 0 && !_isClosed && now < _deadline);
+                if (!_isAsleep)
+                {
+                    inputs = Take();
+                    return !_isClosed;
+                }
+
+                // The thread that has borrowed the inputs wakes this one when it returns them.
+                _isWoken &= _isBorrowed;
+                _sleepsUntil = _isBorrowed ? MonoTime.Never : MonoTime.Min(_deadline, _heldUntil);
             }
 
-            inputs = Take();
-            return !_isClosed;
+            clock.Wait(_signal, _sleepsUntil);
         }
     }
 
@@ -122,26 +182,28 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// <summary>Ends the use of the server by a thread that has borrowed its inputs.</summary>
     /// <param name="deadline">When the server's thread must wake.</param>
     /// <param name="wakes">Whether to wake it immediately.</param>
-    public void Return(MonoTime deadline, bool wakes)
+    /// <returns>Whether further inputs wait. Then <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
+    public bool Return(MonoTime deadline, bool wakes)
     {
         Array.Clear(_taken, 0, _takenCount);
         lock (_gate)
         {
             _takenCount = 0;
             _isBorrowed = false;
-            if (wakes || _isWoken || _count > 0 || _isClosed || deadline < _deadline)
+            _isWoken |= wakes;
+            _deadline = wakes ? default : deadline;
+            if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _heldUntil) >= _sleepsUntil)
             {
-                // The server's thread takes part again even if there is no input, and then knows its next deadline.
-                _deadline = default;
-                _isWoken = true;
-                Monitor.PulseAll(_gate);
-            }
-            else
-            {
-                _deadline = deadline;
+                return _count > 0;
             }
         }
+
+        _signal.Set();
+        return false;
     }
+
+    /// <summary>Wakes the server's thread, which takes the inputs that were posted without waking it.</summary>
+    public void Wake() => _signal.Set();
 
     /// <summary>Stops accepting inputs, and wakes the thread that takes them. Waiting inputs are lost.</summary>
     public void Close()
@@ -149,8 +211,30 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         lock (_gate)
         {
             _isClosed = true;
-            Monitor.PulseAll(_gate);
         }
+
+        _signal.Set();
+    }
+
+    private void AddHeld()
+    {
+        foreach ((ulong id, ServerRequest request) in _held)
+        {
+            Add(ServerInput.Requested(id, request));
+        }
+
+        _held.Clear();
+        _heldUntil = MonoTime.Never;
+    }
+
+    private void Add(in ServerInput input)
+    {
+        if (_count == _waiting.Length)
+        {
+            Array.Resize(ref _waiting, _count * 2);
+        }
+
+        _waiting[_count++] = input;
     }
 
     private ReadOnlySpan<ServerInput> Take()
@@ -165,20 +249,5 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         _count = 0;
         _receivedCount = 0;
         return new ReadOnlySpan<ServerInput>(_taken, 0, _takenCount);
-    }
-
-    private void Add(in ServerInput input, bool wakes)
-    {
-        if (_count == _waiting.Length)
-        {
-            Array.Resize(ref _waiting, _count * 2);
-        }
-
-        _waiting[_count++] = input;
-        if (_isAsleep && wakes)
-        {
-            _isWoken = true;
-            Monitor.PulseAll(_gate);
-        }
     }
 }

@@ -49,15 +49,12 @@ internal sealed class MonotonicClock
     private static WallTime OriginBy(DateTimeOffset wall, MonoTime now) =>
         new(((wall - DateTimeOffset.UnixEpoch).Ticks * NanosPerTick) - now.Nanos);
 
-    /// <summary>
-    /// Releases <paramref name="gate"/>, which the caller holds, until it is pulsed or the time has come, and acquires
-    /// it again. May return early.
-    /// </summary>
-    public void Wait(object gate, MonoTime until)
+    /// <summary>Waits until a signal is set or the time has come. May return early.</summary>
+    public void Wait(Signal signal, MonoTime until)
     {
         if (until == MonoTime.Never)
         {
-            Monitor.Wait(gate);
+            signal.Wait();
             return;
         }
 
@@ -72,20 +69,17 @@ internal sealed class MonotonicClock
         if (_isSystem)
         {
             // This does not use a timer of the thread pool, because an exhausted pool must not delay heartbeats.
-            Monitor.Wait(gate, (int)milliseconds);
+            signal.Wait((int)milliseconds);
             return;
         }
 
         using ITimer timer = _time.CreateTimer(
-            Pulse, gate, TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
-        Monitor.Wait(gate);
-    }
+            static state => ((Signal)state!).Set(), signal, TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
 
-    private static void Pulse(object? gate)
-    {
-        lock (gate!)
+        // The clock may have jumped before the timer began.
+        if (Now < until)
         {
-            Monitor.PulseAll(gate);
+            signal.Wait();
         }
     }
 }

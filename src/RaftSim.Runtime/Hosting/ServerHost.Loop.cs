@@ -22,18 +22,22 @@ public sealed partial class ServerHost
     public IDisposable Subscribe(Action<ServerEvent> observer) => _observers.Add(observer);
 
     /// <summary>Waits until the server has applied everything up to an index.</summary>
-    internal async Task WhenAppliedAsync(LogIndex index, CancellationToken cancellationToken)
+    internal Task WhenAppliedAsync(LogIndex index, CancellationToken cancellationToken) =>
+        WhenStatusAsync(status => status.Applied >= index, cancellationToken);
+
+    /// <summary>Waits until the status of the server meets a condition.</summary>
+    internal async Task WhenStatusAsync(Func<ServerStatus, bool> condition, CancellationToken cancellationToken)
     {
-        TaskCompletionSource applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource met = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable subscription = _statusObservers.Add(Look);
         Look();
-        await applied.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await met.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
 
         void Look()
         {
-            if (Status.Applied >= index)
+            if (condition(Status))
             {
-                applied.TrySetResult();
+                met.TrySetResult();
             }
         }
     }
@@ -46,6 +50,7 @@ public sealed partial class ServerHost
             {
                 _pause.Pass();
                 Handle(inputs);
+                WakeWorkers();
                 DeliverEvents();
             }
 
@@ -67,9 +72,19 @@ public sealed partial class ServerHost
     // itself. Events are left to the loop, because observers may take locks that this thread holds.
     private void HandleHere()
     {
+        // This thread has work of its own, so it leaves a third round to the loop.
+        if (HandleBorrowed() && HandleBorrowed())
+        {
+            _inbox.Wake();
+        }
+    }
+
+    // Returns whether further inputs wait for a thread.
+    private bool HandleBorrowed()
+    {
         if (!_inbox.TryBorrow(out ReadOnlySpan<ServerInput> inputs))
         {
-            return;
+            return false;
         }
 
         MonoTime deadline = MonoTime.Never;
@@ -82,10 +97,18 @@ public sealed partial class ServerHost
         {
             Break(e);
         }
-        finally
-        {
-            _inbox.Return(deadline, wakes: _events.Count > 0);
-        }
+
+        bool hasMore = _inbox.Return(deadline, wakes: _events.Count > 0);
+        WakeWorkers();
+        return hasMore;
+    }
+
+    // A woken thread may take the processor from this one. So it is woken after the round, when all its work is queued.
+    private void WakeWorkers()
+    {
+        (_disk as FileDisk)?.Wake();
+        _apply!.Wake();
+        ScheduleBatchIfDue();
     }
 
     private void Handle(ReadOnlySpan<ServerInput> inputs)

@@ -42,15 +42,21 @@ public sealed partial class ServerHost
                 return new ErrorReply(ServerErrorKind.Busy, $"{_calls.Count} requests are waiting already");
             }
 
+            bool isHeld = request is ProposeRequest && HoldsCommands;
+
             // With several callers it is faster to let requests gather until the loop takes them together.
-            isAlone = _handlesAnywhere && _calls.Count == 0;
+            isAlone = _handlesAnywhere && _calls.Count == 0 && !isHeld;
             id = ++_lastRequestId;
-            if (_isStopping || _isClosedToCalls || !_inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone))
+            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld
+                ? _inbox.TryHold(id, request, HoldMax)
+                : _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone));
+            if (!isTaken)
             {
                 return Unavailable(_isStopping ? ShuttingDown : $"{Name} is not running");
             }
 
             _calls.Add(id, call);
+            _commands += request is ProposeRequest ? 1 : 0;
         }
 
         if (isAlone)
@@ -58,18 +64,18 @@ public sealed partial class ServerHost
             HandleHere();
         }
 
+        ScheduleBatchIfDue();
         try
         {
-            ServerReply reply = await call.Answered.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+            ServerReply reply = await call.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
             _metrics.Answered(request, reply, askedAt);
             return reply;
         }
-        finally
+        catch (OperationCanceledException)
         {
-            lock (_calling)
-            {
-                _calls.Remove(id);
-            }
+            Remove(id);
+            ScheduleBatchIfDue();
+            throw;
         }
     }
 
@@ -85,15 +91,16 @@ public sealed partial class ServerHost
         }
     }
 
-    private void Answer(ulong requestId, ServerReply reply)
+    private void Answer(ulong requestId, ServerReply reply) => Remove(requestId)?.TrySetResult(reply);
+
+    private Call? Remove(ulong requestId)
     {
-        Call? call;
         lock (_calling)
         {
-            _calls.Remove(requestId, out call);
+            _calls.Remove(requestId, out Call? call);
+            _commands -= call?.Request is ProposeRequest ? 1 : 0;
+            return call;
         }
-
-        call?.Answered.TrySetResult(reply);
     }
 
     // Answers all remaining callers, because the server will not. A read has had no effect, but a write may have been
@@ -111,16 +118,15 @@ public sealed partial class ServerHost
         string reason = _failure is null ? ShuttingDown : "the server has failed";
         foreach (Call call in left)
         {
-            call.Answered.TrySetResult(call.Request.IsWrite
+            call.TrySetResult(call.Request.IsWrite
                 ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: whether this was done is not known")
                 : Unavailable(reason));
         }
     }
 
     private sealed class Call(ServerRequest request)
+        : TaskCompletionSource<ServerReply>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public ServerRequest Request { get; } = request;
-
-        public TaskCompletionSource<ServerReply> Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -10,6 +10,8 @@ namespace RaftSim.Runtime;
 internal sealed class WorkQueue<T>
 {
     private readonly Queue<T> _items = new();
+    private readonly Lock _gate = new();
+    private readonly Signal _added = new();
     private bool _isComplete;
 
     /// <summary>The number of waiting items.</summary>
@@ -17,7 +19,7 @@ internal sealed class WorkQueue<T>
     {
         get
         {
-            lock (_items)
+            lock (_gate)
             {
                 return _items.Count;
             }
@@ -25,9 +27,11 @@ internal sealed class WorkQueue<T>
     }
 
     /// <summary>Adds an item; false after <see cref="Complete"/>.</summary>
-    public bool TryAdd(in T item)
+    /// <param name="item">The item.</param>
+    /// <param name="wakes">Whether to wake the thread. Otherwise, <see cref="Wake"/> must follow.</param>
+    public bool TryAdd(in T item, bool wakes = true)
     {
-        lock (_items)
+        lock (_gate)
         {
             if (_isComplete)
             {
@@ -35,39 +39,57 @@ internal sealed class WorkQueue<T>
             }
 
             _items.Enqueue(item);
-            Monitor.Pulse(_items);
-            return true;
+        }
+
+        if (wakes)
+        {
+            _added.Set();
+        }
+
+        return true;
+    }
+
+    /// <summary>Wakes the thread if items wait.</summary>
+    public void Wake()
+    {
+        if (Count > 0)
+        {
+            _added.Set();
         }
     }
 
     /// <summary>Accepts no further items. Those that wait are still taken.</summary>
     public void Complete()
     {
-        lock (_items)
+        lock (_gate)
         {
             _isComplete = true;
-            Monitor.Pulse(_items);
         }
+
+        _added.Set();
     }
 
     /// <summary>Waits for the next item; false when there will be none. Only one thread may call this.</summary>
     public bool TryTake([MaybeNullWhen(false)] out T item)
     {
-        lock (_items)
+        while (true)
         {
-            while (_items.Count == 0 && !_isComplete)
+            lock (_gate)
             {
-                Monitor.Wait(_items);
+                if (_items.Count > 0 || _isComplete)
+                {
+                    return _items.TryDequeue(out item);
+                }
             }
 
-            return _items.TryDequeue(out item);
+            _added.Wait();
         }
     }
 
     /// <summary>Returns the next item without taking it; false if none waits.</summary>
     public bool TryPeek([MaybeNullWhen(false)] out T item)
     {
-        lock (_items)
+        lock (_gate)
         {
             return _items.TryPeek(out item);
         }

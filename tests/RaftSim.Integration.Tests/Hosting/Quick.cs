@@ -75,6 +75,11 @@ internal static class Quick
         return new ServerHost(options, stateMachine);
     }
 
+    /// <summary>Runs code that blocks on a thread of its own.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public static Task<T> OnThreadAsync<T>(Func<T> work) => Task.Factory
+        .StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).WaitAsync(SafetyNet);
+
     // Checks after every event of the cluster until the result is there. Also checks as often as autopilot computes a
     // state, because that raises no event.
     public static async Task<T> UntilAsync<T>(LocalCluster cluster, Func<Task<T?>> look)

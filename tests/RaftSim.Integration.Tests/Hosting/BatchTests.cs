@@ -1,0 +1,141 @@
+using System.Buffers;
+using System.Threading.Channels;
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests how a server gathers the commands of its callers. Source: docs/ARCHITECTURE.md, Threads.</summary>
+public sealed class BatchTests
+{
+    private static readonly Duration _hour = Duration.Seconds(3_600);
+
+    private readonly WatchedTime _time = new();
+    private readonly Inbox _inbox;
+
+    public BatchTests() => _inbox = new(new MonotonicClock(_time), 10);
+
+    // Goal: other inputs pass held requests, so a round for an acknowledgement does not split a batch.
+    [Fact]
+    public async Task Held_requests_are_taken_together_after_their_release()
+    {
+        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        _inbox.TryPost(ServerInput.DiskCompleted(default));
+        _inbox.TryHold(2, SumMachine.Add(2), _hour);
+        Assert.Equal("DiskCompleted", await TakeAsync());
+
+        _inbox.Release();
+
+        Assert.Equal("Requested Requested", await TakeAsync());
+    }
+
+    // Goal: a thread pool that never gets to the release delays a request only until the limit, which later ones do not extend.
+    [Fact]
+    public async Task A_request_is_held_no_longer_than_the_limit()
+    {
+        Task<string> taken = TakeAsync();
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        _time.Advance(_hour.ToTimeSpan() / 2);
+        _inbox.TryHold(2, SumMachine.Add(2), _hour);
+        Assert.Equal(2, _inbox.HeldCount);
+
+        _time.Advance(_hour.ToTimeSpan() / 2);
+
+        Assert.Equal("Requested Requested", await taken);
+    }
+
+    // Goal: a server that stops has seen all requests that it accepted before, so it can still answer them.
+    [Fact]
+    public async Task A_stop_comes_after_the_held_requests()
+    {
+        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        _inbox.TryPost(ServerInput.StopRequested());
+
+        Assert.Equal("Requested StopRequested", await TakeAsync());
+    }
+
+    // Goal: commands of a caller that does not wait between them keep their order, however they are batched.
+    [Fact]
+    public async Task Commands_enter_the_log_in_the_order_of_their_calls()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+
+        ServerReply[] replies = await Task.WhenAll(Enumerable.Range(1, 1_000).Select(call =>
+            server.RequestAsync(call % 100 == 0 ? new GetRaftConfigurationRequest(false) : SumMachine.Add(1))))
+            .WaitAsync(Quick.SafetyNet);
+
+        LogIndex[] indexes = [.. replies.OfType<CommandReply>().Select(reply => reply.Index)];
+        Assert.Equal(990, indexes.Length);
+        Assert.Equal(indexes.Order(), indexes);
+    }
+
+    // Goal: commands wait while an earlier one is unanswered, and each of the documented causes alone sends them to the log.
+    [Theory]
+    [InlineData("answer")]
+    [InlineData("cancel")]
+    [InlineData("full batch")]
+    [InlineData("other request")]
+    [InlineData("time")]
+    public async Task Commands_wait_for_the_one_before_until_their_batch_is_due(string cause)
+    {
+        using ManualResetEventSlim mayApply = new();
+        using CancellationTokenSource caller = new();
+        StuckMachine machine = new(mayApply);
+        await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
+        server.HoldMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        _ = server.RequestAsync(SumMachine.Add(1), caller.Token);
+        await machine.Begun.Task.WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(Quick.SafetyNet);
+        LogIndex before = server.Status.LastIndex;
+        Task<ServerReply>[] held = [.. Enumerable.Range(0, 63).Select(_ => server.RequestAsync(SumMachine.Add(1)))];
+        Assert.True(cause == "time" || server.HeldCount == held.Length);
+
+        await (cause switch
+        {
+            "answer" => Task.Run(mayApply.Set),
+            "cancel" => caller.CancelAsync(),
+            "full batch" => Task.FromResult(server.RequestAsync(SumMachine.Add(1))),
+            "other request" => server.RequestAsync(new GetRaftConfigurationRequest(true)),
+            _ => Task.CompletedTask,
+        });
+
+        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(Quick.SafetyNet);
+        mayApply.Set();
+        Assert.All(await Task.WhenAll(held).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<CommandReply>(reply));
+    }
+
+    private Task<string> TakeAsync() => Quick.OnThreadAsync(() =>
+    {
+        Assert.True(_inbox.TryTake(new MonoTime((_hour * 24).Nanos), out ReadOnlySpan<ServerInput> inputs));
+        return string.Join(' ', inputs.ToArray().Select(input => input.Kind));
+    });
+
+    // Reports each timer, which shows that the inbox has gone to sleep.
+    private sealed class WatchedTime : FakeTimeProvider
+    {
+        public Channel<TimeSpan> Timers { get; } = Channel.CreateUnbounded<TimeSpan>();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            ITimer timer = base.CreateTimer(callback, state, dueTime, period);
+            Timers.Writer.TryWrite(dueTime);
+            return timer;
+        }
+    }
+
+    private sealed class StuckMachine(ManualResetEventSlim mayApply) : IStateMachine
+    {
+        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+        {
+            Begun.TrySetResult();
+            mayApply.Wait();
+        }
+    }
+}
