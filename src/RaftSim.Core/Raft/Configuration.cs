@@ -133,6 +133,15 @@ public sealed class Configuration
             return _positions.TryGetValue(id, out int found) ? found : -1;
         }
 
+        // Mostly the id is the very text that is stored here, and then no other one has to be read.
+        for (int i = 0; i < _servers.Length; i++)
+        {
+            if (ReferenceEquals(_servers[i].Id.Value, id.Value))
+            {
+                return i;
+            }
+        }
+
         for (int i = 0; i < _servers.Length; i++)
         {
             if (_servers[i].Id == id)

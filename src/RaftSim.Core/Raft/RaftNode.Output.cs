@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftSim.Raft;
 
 // The engine's output: messages that depend on nothing that could still be lost, one batch to write, and committed entries.
@@ -34,6 +36,13 @@ public sealed partial class RaftNode
             return false;
         }
 
+        TakeReady(hasWrite, hasCommitted, hasOffer, out ready);
+        return true;
+    }
+
+    // Not inlined, because its large locals would then be cleared in every call that finds nothing to do.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void TakeReady(bool hasWrite, bool hasCommitted, bool hasOffer, out Ready ready) =>
         ready = new Ready
         {
             Write = hasWrite ? TakeBatch() : null,
@@ -42,8 +51,6 @@ public sealed partial class RaftNode
             Reads = TakeReads(),
             Install = hasOffer ? TakeOffer() : null,
         };
-        return true;
-    }
 
     /// <summary>Sends the commit index to a server that waits for it, even without entries.</summary>
     internal void AnnounceCommit(ServerId server)

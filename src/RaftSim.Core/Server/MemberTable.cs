@@ -106,6 +106,12 @@ public sealed class MemberTable
     /// </summary>
     public Member? Find(ServerId id, DiskId disk)
     {
+        // Most answers go to the server that was just heard, and mostly no two members share an id.
+        if (_byId.Count == _known.Count && _lastHeard is { } last && last.Disk == disk && last.Id == id)
+        {
+            return last;
+        }
+
         Member? latest = null;
         foreach (Member member in MembersOf(_byId, id))
         {

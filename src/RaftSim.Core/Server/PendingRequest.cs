@@ -154,7 +154,7 @@ internal sealed class PendingRequests
     /// Returns the requests in a stage, in order of identity. The list is valid until the next call, and its requests
     /// may be changed meanwhile.
     /// </summary>
-    public IReadOnlyList<PendingRequest> Of(PendingStage stage)
+    public List<PendingRequest> Of(PendingStage stage)
     {
         _buffer.Clear();
         _buffer.AddRange(_stages[(int)stage]);
@@ -172,7 +172,8 @@ internal sealed class PendingRequests
     private void Enter(PendingRequest pending)
     {
         List<PendingRequest> stage = _stages[(int)pending.Stage];
-        stage.Insert(~stage.BinarySearch(pending, _order), pending);
+        bool isLast = stage.Count == 0 || _order.Compare(stage[^1], pending) < 0;
+        stage.Insert(isLast ? stage.Count : ~stage.BinarySearch(pending, _order), pending);
     }
 
     private void Leave(PendingRequest pending)
@@ -183,7 +184,7 @@ internal sealed class PendingRequests
         }
 
         List<PendingRequest> stage = _stages[(int)pending.Stage];
-        stage.RemoveAt(stage.BinarySearch(pending, _order));
+        stage.RemoveAt(stage[0] == pending ? 0 : stage.BinarySearch(pending, _order));
     }
 
     private sealed class CommandOrder : IComparer<PendingRequest>

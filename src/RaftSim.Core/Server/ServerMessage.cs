@@ -41,10 +41,15 @@ public sealed record ServerMessage
 {
     private readonly RaftMessage _raft;
 
-    private ServerMessage(ServerMessageKind kind, in RaftMessage raft, object? body)
+    private ServerMessage(in RaftMessage raft)
+    {
+        Kind = ServerMessageKind.Raft;
+        _raft = raft;
+    }
+
+    private ServerMessage(ServerMessageKind kind, object body)
     {
         Kind = kind;
-        _raft = raft;
         Body = body;
     }
 
@@ -58,28 +63,28 @@ public sealed record ServerMessage
     public object? Body { get; }
 
     /// <summary>Wraps a Raft message.</summary>
-    public static ServerMessage Of(in RaftMessage message) => new(ServerMessageKind.Raft, message, null);
+    public static ServerMessage Of(in RaftMessage message) => new(in message);
 
     /// <summary>Wraps an announcement.</summary>
-    public static ServerMessage Of(Announcement message) => new(ServerMessageKind.Announcement, default, message);
+    public static ServerMessage Of(Announcement message) => new(ServerMessageKind.Announcement, message);
 
     /// <summary>Wraps a request for stats.</summary>
-    public static ServerMessage Of(StatsRequest message) => new(ServerMessageKind.StatsRequest, default, message);
+    public static ServerMessage Of(StatsRequest message) => new(ServerMessageKind.StatsRequest, message);
 
     /// <summary>Wraps reported stats.</summary>
-    public static ServerMessage Of(StatsReply message) => new(ServerMessageKind.StatsReply, default, message);
+    public static ServerMessage Of(StatsReply message) => new(ServerMessageKind.StatsReply, message);
 
     /// <summary>Wraps a request on its way to the leader.</summary>
-    public static ServerMessage Of(ForwardedRequest message) => new(ServerMessageKind.Forward, default, message);
+    public static ServerMessage Of(ForwardedRequest message) => new(ServerMessageKind.Forward, message);
 
     /// <summary>Wraps a request for a chunk of a snapshot.</summary>
-    public static ServerMessage Of(SnapshotRequest message) => new(ServerMessageKind.SnapshotRequest, default, message);
+    public static ServerMessage Of(SnapshotRequest message) => new(ServerMessageKind.SnapshotRequest, message);
 
     /// <summary>Wraps a chunk of a snapshot.</summary>
-    public static ServerMessage Of(SnapshotChunk message) => new(ServerMessageKind.SnapshotChunk, default, message);
+    public static ServerMessage Of(SnapshotChunk message) => new(ServerMessageKind.SnapshotChunk, message);
 
     /// <summary>Wraps the answer to a forwarded request.</summary>
-    public static ServerMessage Of(ForwardedReply message) => new(ServerMessageKind.ForwardReply, default, message);
+    public static ServerMessage Of(ForwardedReply message) => new(ServerMessageKind.ForwardReply, message);
 }
 
 /// <summary>The identity of the server at an address, as another server has learned it.</summary>

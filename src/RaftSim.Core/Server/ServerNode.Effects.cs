@@ -39,7 +39,11 @@ public sealed partial class ServerNode
                 FollowUp(now);
             }
 
-            RaiseChanges(now);
+            if (!_told.IsTrueOf(_raft))
+            {
+                RaiseChanges(now);
+            }
+
             isSettling = SettleLostWrites(now);
         }
         while (!_failed && (Lead(now) || isSettling));
@@ -278,11 +282,6 @@ public sealed partial class ServerNode
 
     private void RaiseChanges(MonoTime now)
     {
-        if (_told.IsTrueOf(_raft!))
-        {
-            return;
-        }
-
         Told last = _told;
         Told status = Told.Of(_raft!);
         _told = status;

@@ -28,8 +28,18 @@ public sealed partial class ServerNode
             return;
         }
 
-        Envelope envelope = received;
-        SpellAsConfigured(ref envelope);
+        if (OtherSpellingOf(received) is { IsNone: false } configured)
+        {
+            TakeMessage(received with { FromAddress = configured }, now);
+        }
+        else
+        {
+            TakeMessage(received, now);
+        }
+    }
+
+    private void TakeMessage(in Envelope envelope, MonoTime now)
+    {
         if (envelope.Message.Kind == ServerMessageKind.Announcement)
         {
             TakeAnnouncement(envelope, (Announcement)envelope.Message.Body!, now);
@@ -177,14 +187,9 @@ public sealed partial class ServerNode
         ? Send(leader.Id, leader.Disk, leader.Address, lane, message)
         : SendTo(id, lane, message);
 
-    private void AnnounceIfDue(MonoTime now)
+    private void AnnounceItself(MonoTime now)
     {
         bool isRegular = now >= _announceAt;
-        if (!isRegular && now < _tellNewsAt)
-        {
-            return;
-        }
-
         _announceAt = isRegular ? now + _options.AnnounceInterval : _announceAt;
         _tellNewsAt = MonoTime.Never;
         _log.MarkIfIdle();

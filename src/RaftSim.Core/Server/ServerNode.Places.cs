@@ -13,15 +13,10 @@ public sealed partial class ServerNode
     // The leader at the address where it was last heard, whatever the configuration says.
     private Member? _leaderPlace;
 
-    // Another spelling of the configured address is not another place.
-    private void SpellAsConfigured(ref Envelope envelope)
-    {
-        if (_raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
-            && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress))
-        {
-            envelope = envelope with { FromAddress = server.Address };
-        }
-    }
+    // Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise none.
+    private ServerAddress OtherSpellingOf(in Envelope envelope) =>
+        _raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
+        && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
 
     // Replies count only from the place of the server. So do requests for votes, unless the candidate was added again after
     // the configuration that this server knows. Messages of a leader always count, because it was elected by these rules.

@@ -32,11 +32,14 @@ public sealed partial class ServerNode
         // never get a complete one. A damaged snapshot is of no use, so it is replaced.
         bool isHeld = !_isSnapshotWanted && now < _servedUntil && entries / 4 < _options.SnapshotEntries
             && _bytesSinceSnapshot / 4 < _options.SnapshotBytes;
-        if (!isDue || isHeld)
+        if (isDue && !isHeld)
         {
-            return;
+            BeginTaking();
         }
+    }
 
+    private void BeginTaking()
+    {
         // The state machine is captured after everything that was passed to it so far. The built-in state includes all
         // of that already.
         SnapshotHandle handle = _raft!.DescribeSnapshot(_submitted);

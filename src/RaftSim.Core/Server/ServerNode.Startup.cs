@@ -1,5 +1,4 @@
 using RaftSim.Raft;
-using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -65,7 +64,7 @@ public sealed partial class ServerNode
 
         LogEntry[] entries =
         [
-            new(new LogIndex(1), _formingTerm, EntryKind.Configuration, WireCodec.Configurations.Encode(configuration)),
+            new(new LogIndex(1), _formingTerm, EntryKind.Configuration, _options.Raft.Codec.Encode(configuration)),
         ];
         _forming = new RecoveredState
         {

@@ -180,7 +180,11 @@ public sealed partial class ServerNode
                 _raft.Tick(now);
             }
 
-            AnnounceIfDue(now);
+            if (now >= MonoTime.Min(_announceAt, _tellNewsAt))
+            {
+                AnnounceItself(now);
+            }
+
             RetryFetchIfDue(now);
             RetrySpaceIfDue(now);
         }

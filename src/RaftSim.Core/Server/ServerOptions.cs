@@ -197,7 +197,7 @@ public sealed record ServerOptions
     }
 
     /// <summary>The settings of the Raft engine, except its identity.</summary>
-    internal RaftOptions Raft { get; private init; } = new() { Self = default, Codec = WireCodec.Configurations };
+    internal RaftOptions Raft { get; init; } = new() { Self = default, Codec = WireCodec.Configurations };
 
     /// <summary>
     /// Throws an <see cref="ArgumentException"/> that names the value and the rule if a setting is out of range.

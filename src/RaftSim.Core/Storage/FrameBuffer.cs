@@ -99,6 +99,11 @@ internal sealed class FrameBuffer
     internal void Clear()
     {
         Invariant.Require(IsEmpty);
+        if (_length == 0)
+        {
+            return;
+        }
+
         _frames.Clear();
         _length = 0;
         _next = 0;

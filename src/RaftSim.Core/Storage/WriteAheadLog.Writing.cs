@@ -71,7 +71,10 @@ public sealed partial class WriteAheadLog
         if (_writing.IsEmpty)
         {
             _writing.Clear();
-            (_writing, _gathering) = (_gathering, _writing);
+            if (!_gathering.IsEmpty)
+            {
+                (_writing, _gathering) = (_gathering, _writing);
+            }
         }
 
         if (_writing.IsEmpty)

@@ -52,7 +52,10 @@ internal static class ConfigurationWire
         return bytes;
     }
 
-    public static Configuration Decode(ReadOnlyMemory<byte> bytes)
+    public static Configuration Decode(ReadOnlyMemory<byte> bytes) => Decode(bytes, static text => text);
+
+    /// <summary>Decodes a configuration. <paramref name="share"/> may replace an id or an address by an equal text.</summary>
+    public static Configuration Decode(ReadOnlyMemory<byte> bytes, Func<string, string> share)
     {
         try
         {
@@ -61,7 +64,7 @@ internal static class ConfigurationWire
             WireText.CheckCount(configuration.Servers.Count, "servers");
             WireText.CheckCount(configuration.Absent.Count, "absent servers");
             WireText.CheckCount(configuration.GivenUp.Count, "servers given up");
-            return new([.. configuration.Servers.Select(From)])
+            return new([.. configuration.Servers.Select(server => From(server, share))])
             {
                 Upgrade = configuration.VotersBeforeUpgrade == 0 ? default : new(
                     (int)Math.Min(configuration.VotersBeforeUpgrade, Limits.ConfigurationServersMax),
@@ -82,9 +85,9 @@ internal static class ConfigurationWire
         }
     }
 
-    private static ConfiguredServer From(Proto.ConfiguredServer server) => new(
-        WireText.Id(server.Id),
-        WireText.Address(server.Address),
+    private static ConfiguredServer From(Proto.ConfiguredServer server, Func<string, string> share) => new(
+        WireText.Id(share(server.Id)),
+        WireText.Address(share(server.Address)),
         new(server.DiskHigh, server.DiskLow),
         EnumMap.From(server.Suffrage),
         new(server.AddedAt))

@@ -29,7 +29,11 @@ internal sealed class TextCache
             if (Ascii.Equals(utf8, set[way]))
             {
                 text = set[way]!;
-                MoveToFront(set, way, text);
+                if (way > 0)
+                {
+                    MoveToFront(set, way, text);
+                }
+
                 return true;
             }
         }

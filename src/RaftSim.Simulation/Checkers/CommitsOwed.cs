@@ -61,7 +61,7 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
             leader = _leaders[observation.Server] = new Leader(observation.Disk) { HeardAt = clock(observation.Server) };
         }
 
-        leader.Stand(now, observation.Log);
+        leader.Stand(observation);
         Require(observation.Server, leader);
     }
 
@@ -80,15 +80,15 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
     private sealed class Leader(DiskId disk)
     {
         private readonly Lookup<ServerId, (DiskId Disk, LogIndex AddedAt, LogIndex Match)> _matches = new();
-        private readonly List<LogIndex> _ends = [];
-        private RaftStatus _status;
+        private readonly List<ulong> _ends = [];
+        private KeptStatus _kept = KeptStatus.Default;
         private LogIndex _reached;
         private bool _hasNews;
 
         public DiskId Disk { get; } = disk;
 
         /// <summary>The status at the last observation.</summary>
-        public ref readonly RaftStatus Status => ref _status;
+        public ref readonly RaftStatus Status => ref _kept.Value;
 
         public ReplicaLog Log { get; private set; } = new();
 
@@ -99,11 +99,11 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
         /// Records an observation. A configuration change can turn the servers that have an entry into a majority. No
         /// answer has completed such a majority, so no commit is due for it.
         /// </summary>
-        public void Stand(in RaftStatus status, ReplicaLog log)
+        public void Stand(in ServerObservation seen)
         {
-            bool isSame = status.ConfigurationIndex == _status.ConfigurationIndex;
-            _hasNews |= status.DurableIndex != _status.DurableIndex;
-            (_status, Log) = (status, log);
+            bool isSame = seen.Now.ConfigurationIndex == Status.ConfigurationIndex;
+            _hasNews |= seen.Now.DurableIndex != Status.DurableIndex;
+            (_kept, Log) = (seen.Kept, seen.Log);
             if (!isSame)
             {
                 (_reached, _hasNews) = (Reach(), false);
@@ -133,16 +133,16 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
         private LogIndex Reach()
         {
             _ends.Clear();
-            foreach (ref readonly ConfiguredServer member in _status.Configuration.Servers)
+            foreach (ref readonly ConfiguredServer member in Status.Configuration.Servers)
             {
                 if (member.Suffrage == Suffrage.Voter)
                 {
-                    _ends.Add(member.Id == _status.Self ? _status.DurableIndex : MatchOf(member));
+                    _ends.Add((member.Id == Status.Self ? Status.DurableIndex : MatchOf(member)).Value);
                 }
             }
 
             _ends.Sort();
-            return _ends.Count == 0 ? LogIndex.Zero : _ends[(_ends.Count - 1) / 2];
+            return _ends.Count == 0 ? LogIndex.Zero : new(_ends[(_ends.Count - 1) / 2]);
         }
 
         // Ignores what a server acknowledged before it was removed and added again: that was about an earlier log.

@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Checkers;
 public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration> decode) : IChecker
 {
     // The configurations in the log of each server, with their indexes.
-    private readonly SortedDictionary<int, List<(LogIndex Index, Configuration Configuration)>> _histories = [];
+    private readonly PerServer<List<(LogIndex Index, Configuration Configuration)>> _histories = new(_ => []);
 
     /// <inheritdoc/>
     public string Name => "configuration-safety";
@@ -29,12 +29,7 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
             return;
         }
 
-        if (!_histories.TryGetValue(observation.Server, out List<(LogIndex Index, Configuration Configuration)>? history))
-        {
-            history = [];
-            _histories[observation.Server] = history;
-        }
-
+        List<(LogIndex Index, Configuration Configuration)> history = _histories[observation.Server];
         while (history.Count > 0 && history[^1].Index >= observation.ChangedFrom)
         {
             history.RemoveAt(history.Count - 1);
@@ -60,7 +55,7 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
     }
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _histories.Remove(server);
+    public void Stopped(int server) => _histories[server].Clear();
 
     private void Require(
         in ServerObservation observation,

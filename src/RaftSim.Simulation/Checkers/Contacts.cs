@@ -107,7 +107,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     // identifies a server, whatever its id is.
     private sealed class Ear
     {
-        private readonly Lookup<(DiskId Disk, ServerAddress Address), Voice> _voices = new();
+        private readonly Lookup<(DiskId Disk, ServerAddress Address), Voice> _voices = new(new ByDisk());
         private readonly Lookup<DiskId, MonoTime> _originals = new();
         private int _incarnation;
 
@@ -149,6 +149,14 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
                 _originals.Clear();
             }
         }
+    }
+
+    // The identities of data folders are random, so they serve as hashes, and the addresses need not be read.
+    private sealed class ByDisk : IEqualityComparer<(DiskId Disk, ServerAddress Address)>
+    {
+        public bool Equals((DiskId Disk, ServerAddress Address) x, (DiskId Disk, ServerAddress Address) y) => x == y;
+
+        public int GetHashCode((DiskId Disk, ServerAddress Address) obj) => unchecked((int)obj.Disk.Low);
     }
 
     private sealed class Voice((DiskId Disk, ServerAddress Address) place)

@@ -77,7 +77,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
             (follower.Incarnation, follower.QuietSince, follower.Previous) = (observation.Incarnation, at, null);
         }
 
-        follower.Status = now;
+        follower.Kept = observation.Kept;
         follower.SteppedAt = at;
     }
 
@@ -113,8 +113,10 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
 
     private sealed class Follower
     {
-        /// <summary>The status after the last step. A field, because it is large.</summary>
-        public RaftStatus Status;
+        /// <summary>The status after the last step.</summary>
+        public KeptStatus Kept { get; set; } = KeptStatus.Default;
+
+        public ref readonly RaftStatus Status => ref Kept.Value;
 
         /// <summary>The incarnation of the server; 0 if it is down or was not observed yet.</summary>
         public int Incarnation { get; set; }

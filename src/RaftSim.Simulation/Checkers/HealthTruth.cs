@@ -69,13 +69,13 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         if (observation.BecameLeader)
         {
             contacts.Leads(observation.Server, observation.Now.Term);
-            _leading[observation.Server] = new Reign(_steps) { Status = observation.Before };
+            _leading[observation.Server] = new Reign(_steps) { Kept = observation.KeptBefore };
         }
 
         Look(observation.Server, observation.Now, observation.Log);
         if (observation.Now.Role == RaftRole.Leader)
         {
-            _leading[observation.Server]!.Status = observation.Now;
+            _leading[observation.Server]!.Kept = observation.Kept;
         }
     }
 
@@ -88,21 +88,24 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     public void Look(int server, in RaftStatus status, ReplicaLog log)
     {
         AutopilotState? state = status.Role == RaftRole.Leader ? contacts.Look(server).State : null;
-
-        // Servers that left in an earlier step were certainly gone when the leader computed a new state. Most steps have none.
-        AutopilotState? earlier = _runs[server] is { } run && !ReferenceEquals(run.State, state) ? run.Remembered : null;
-        NoteDepartures(server, status);
-        if (state is not null)
+        if (state is null)
         {
+            End(server);
+        }
+        else if (ReferenceEquals(_runs[server]?.State, state))
+        {
+            NoteDepartures(server, status);
+        }
+        else
+        {
+            // Servers that left in an earlier step were certainly gone when the leader computed this state.
+            AutopilotState? earlier = _runs[server]?.Remembered;
+            NoteDepartures(server, status);
             Take(server, state, earlier, status, log);
 
             // A server may leave in the step of the leader's first state, after that state was computed. There was no
             // run to record this in before, so check again.
             NoteDepartures(server, status);
-        }
-        else
-        {
-            End(server);
         }
 
         _steps++;
@@ -177,22 +180,17 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
             _runs[server] = run;
         }
 
-        if (ReferenceEquals(run!.State, state))
-        {
-            return;
-        }
-
         // A server that left in this very step may have left before or after the state was computed.
         WallTime wall = contacts.Look(server).Wall;
         AutopilotState? before = isKnown ? earlier : null;
-        if (!HealthArithmetic.IsRight(state, before, wall) && !HealthArithmetic.IsRight(state, run.Remembered, wall))
+        if (!HealthArithmetic.IsRight(state, before, wall) && !HealthArithmetic.IsRight(state, run!.Remembered, wall))
         {
             throw Wrong(server, "does not add up");
         }
 
         HasJudged = true;
         Require(server, state, status, log);
-        run.Note(state, status.Configuration, contacts.Look(server).Now);
+        run!.Note(state, status.Configuration, contacts.Look(server).Now);
         Hold(run, state);
     }
 
@@ -209,11 +207,10 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     private void Require(int server, AutopilotState state, in RaftStatus status, ReplicaLog log)
     {
         Reign reign = _leading[server]!;
-        RaftStatus before = reign.Status;
 
         // The state was computed at some point within the step, so either configuration may apply.
         if (!Lists(server, state, status.Configuration, status.Self)
-            && !Lists(server, state, before.Configuration, status.Self))
+            && !Lists(server, state, reign.Status.Configuration, status.Self))
         {
             throw Wrong(server, "lists other servers than the configuration, or with another standing");
         }
@@ -231,7 +228,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
             }
         }
 
-        if (!settings.Between(before.Commit, status.Commit).Any(config => HealthArithmetic.Follows(state, config)))
+        if (!settings.Between(reign.Status.Commit, status.Commit).Any(config => HealthArithmetic.Follows(state, config)))
         {
             throw Wrong(server, "does not follow from the reports and the settings that this leader knew");
         }
@@ -306,7 +303,9 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     {
         public long Since { get; } = since;
 
-        public RaftStatus Status { get; set; }
+        public required KeptStatus Kept { get; set; }
+
+        public ref readonly RaftStatus Status => ref Kept.Value;
     }
 
     // The autopilot states of one leader, from the first to the last.

@@ -7,8 +7,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>The changes of a server since it was last observed.</summary>
 public readonly struct ServerObservation
 {
-    private readonly RaftStatus _before;
-    private readonly RaftStatus _now;
+    private readonly KeptStatus? _before;
+    private readonly KeptStatus? _now;
 
     /// <summary>Creates an observation from the server's previous and current status.</summary>
     /// <param name="server">The server's number in the world.</param>
@@ -21,6 +21,13 @@ public readonly struct ServerObservation
     /// <param name="changedFrom">The first index at which an entry is new, different or gone.</param>
     public ServerObservation(
         int server, int incarnation, DiskId disk, in RaftStatus before, in RaftStatus now, RaftChanges changes, ReplicaLog log,
+        LogIndex changedFrom)
+        : this(server, incarnation, disk, new KeptStatus(before), new KeptStatus(now), changes, log, changedFrom)
+    {
+    }
+
+    internal ServerObservation(
+        int server, int incarnation, DiskId disk, KeptStatus before, KeptStatus now, RaftChanges changes, ReplicaLog log,
         LogIndex changedFrom)
     {
         Server = server;
@@ -47,11 +54,11 @@ public readonly struct ServerObservation
     /// nothing committed.
     /// </summary>
     [UnscopedRef]
-    public ref readonly RaftStatus Before => ref _before;
+    public ref readonly RaftStatus Before => ref KeptBefore.Value;
 
     /// <summary>The current status.</summary>
     [UnscopedRef]
-    public ref readonly RaftStatus Now => ref _now;
+    public ref readonly RaftStatus Now => ref Kept.Value;
 
     /// <summary>The parts of the status that changed.</summary>
     public RaftChanges Changes { get; }
@@ -65,8 +72,13 @@ public readonly struct ServerObservation
     public LogIndex ChangedFrom { get; }
 
     /// <summary>Whether the server leads now, but did not lead before in this term and incarnation.</summary>
-    public bool BecameLeader => _now.Role == RaftRole.Leader
-        && (_before.Role != RaftRole.Leader || _before.Term != _now.Term);
+    public bool BecameLeader => Now.Role == RaftRole.Leader && (Before.Role != RaftRole.Leader || Before.Term != Now.Term);
+
+    /// <summary><see cref="Before"/>, for a checker to keep.</summary>
+    internal KeptStatus KeptBefore => _before ?? KeptStatus.Default;
+
+    /// <summary><see cref="Now"/>, for a checker to keep.</summary>
+    internal KeptStatus Kept => _now ?? KeptStatus.Default;
 }
 
 /// <summary>A command that a server's state machine has applied.</summary>

@@ -78,7 +78,11 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         }
 
         operation.Applied++;
-        Require(operation, entry.Session is not null, $"when server {observation.Server} applied index {entry.Index}");
+        if (IsAppliedTooOften(operation, isOnce: entry.Session is not null))
+        {
+            throw AppliedTooOften(operation, $"when server {observation.Server} applied index {entry.Index}");
+        }
+
         ulong result = TraceHash.Of(observation.Result.Span, 0);
         _order.Add(entry.Index);
         _places[entry.Index] = new Place(key, result);
@@ -153,7 +157,11 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
                 break;
             case ErrorReply error:
                 operation.Refused++;
-                Require(operation, isOnce: false, $"when server {observation.Server} answered \"{error.Text}\"");
+                if (IsAppliedTooOften(operation, isOnce: false))
+                {
+                    throw AppliedTooOften(operation, $"when server {observation.Server} answered \"{error.Text}\"");
+                }
+
                 break;
             default:
                 throw new ViolationException(
@@ -267,14 +275,12 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
 
     // Limits how often a command is applied. If callers sent equal commands without a session, it is unknown whose
     // command was applied, but not how many may be.
-    private void Require(Operation operation, bool isOnce, string when)
-    {
-        if (operation.Applied > operation.Calls - operation.Refused || (isOnce && operation.Applied > 1))
-        {
-            throw new ViolationException(Name, $"a command was asked for {operation.Calls} times and refused {operation.Refused} "
-                + $"times, but applied {operation.Applied} times {when}");
-        }
-    }
+    private static bool IsAppliedTooOften(Operation operation, bool isOnce) =>
+        operation.Applied > operation.Calls - operation.Refused || (isOnce && operation.Applied > 1);
+
+    private ViolationException AppliedTooOften(Operation operation, string when) => new(
+        Name, $"a command was asked for {operation.Calls} times and refused {operation.Refused} times, but applied "
+        + $"{operation.Applied} times {when}");
 
     private void RequireTally(in AppliedObservation observation)
     {

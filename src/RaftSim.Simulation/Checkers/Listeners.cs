@@ -1,10 +1,12 @@
 using System.Reflection;
+using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Groups the checkers by the frequent events that they handle. Most checkers need only a few of these events, and
-/// calling every checker each time cost more than the checks themselves.
+/// calling every checker each time cost more than the checks themselves. The handlers are delegates, because a call
+/// through an interface looks its method up again whenever the type differs from the last one.
 /// </summary>
 internal sealed class Listeners
 {
@@ -13,32 +15,37 @@ internal sealed class Listeners
     {
         All = checkers;
         InterfaceMapping[] maps = [.. checkers.Select(checker => checker.GetType().GetInterfaceMap(typeof(IChecker)))];
-        Observe = To(nameof(IChecker.Observe));
-        Sent = To(nameof(IChecker.Sent));
-        Received = To(nameof(IChecker.Received));
-        Applied = To(nameof(IChecker.Applied));
-        Requested = To(nameof(IChecker.Requested));
-        Queried = To(nameof(IChecker.Queried));
-        Replied = To(nameof(IChecker.Replied));
+        Observe = To<Handler<ServerObservation>>(nameof(IChecker.Observe), static checker => checker.Observe);
+        Sent = To<MessageHandler>(nameof(IChecker.Sent), static checker => checker.Sent);
+        Received = To<MessageHandler>(nameof(IChecker.Received), static checker => checker.Received);
+        Applied = To<Handler<AppliedObservation>>(nameof(IChecker.Applied), static checker => checker.Applied);
+        Requested = To<Action<int, ServerRequest>>(nameof(IChecker.Requested), static checker => checker.Requested);
+        Queried = To<Handler<QueryObservation>>(nameof(IChecker.Queried), static checker => checker.Queried);
+        Replied = To<Handler<ReplyObservation>>(nameof(IChecker.Replied), static checker => checker.Replied);
 
-        IChecker[] To(string happening) => [.. checkers.Where((_, i) => Has(maps[i], happening))];
+        T[] To<T>(string happening, Func<IChecker, T> handlerOf) =>
+            [.. checkers.Where((_, i) => Has(maps[i], happening)).Select(handlerOf)];
     }
+
+    public delegate void Handler<T>(in T observation);
+
+    public delegate void MessageHandler(int server, in Envelope envelope);
 
     public IReadOnlyList<IChecker> All { get; }
 
-    public IChecker[] Observe { get; }
+    public Handler<ServerObservation>[] Observe { get; }
 
-    public IChecker[] Sent { get; }
+    public MessageHandler[] Sent { get; }
 
-    public IChecker[] Received { get; }
+    public MessageHandler[] Received { get; }
 
-    public IChecker[] Applied { get; }
+    public Handler<AppliedObservation>[] Applied { get; }
 
-    public IChecker[] Requested { get; }
+    public Action<int, ServerRequest>[] Requested { get; }
 
-    public IChecker[] Queried { get; }
+    public Handler<QueryObservation>[] Queried { get; }
 
-    public IChecker[] Replied { get; }
+    public Handler<ReplyObservation>[] Replied { get; }
 
     // A method that a checker does not implement maps to the interface's own default, which does nothing.
     private static bool Has(InterfaceMapping map, string happening)

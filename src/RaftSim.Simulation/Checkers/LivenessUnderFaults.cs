@@ -45,7 +45,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private Term _newestTerm;
     private long _newestTermAt;
     private ulong _progress;
-    private Configuration? _progressOf;
+    private (int Leader, int Incarnation, LogIndex ConfigurationIndex, Configuration Configuration)? _progressOf;
     private LogIndex _committed;
     private long _progressAt;
 
@@ -174,7 +174,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     // new leader must replicate a backlog before it can commit anything of its own term.
     private void NoteProgress(long now)
     {
-        Configuration? configuration = world.Leader is int leader ? world.Status(leader).Configuration : null;
+        SimServer? leader = world.Leader is int number ? world.At(number) : null;
+        Configuration? configuration = leader?.Status.Configuration;
         int count = 0;
         foreach (SimServer server in world.Servers)
         {
@@ -186,11 +187,13 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
         Array.Sort(_durable, 0, count);
         ulong progress = world.Committed.Value + (count > 0 ? _durable[(count - 1) / 2] : 0);
-        if (!ReferenceEquals(configuration, _progressOf))
+        (int, int, LogIndex, Configuration)? progressOf =
+            leader is null ? null : (leader.Number, leader.Incarnation, leader.Status.ConfigurationIndex, configuration!);
+        if (progressOf != _progressOf)
         {
-            // The voters are others, so the values cannot be compared.
+            // The leader or the voters are others, so the values cannot be compared.
             bool hasCommitted = world.Committed > _committed;
-            (_progressOf, _progress) = (configuration, hasCommitted ? 0 : progress);
+            (_progressOf, _progress) = (progressOf, hasCommitted ? 0 : progress);
         }
 
         _committed = world.Committed;

@@ -14,7 +14,7 @@ internal sealed class ModelServer(int number)
     private readonly List<ServerId> _willing = [];
     private readonly List<LogPosition> _asked = [];
     private readonly List<LogPosition> _offers = [];
-    private RaftStatus _status = SimWorld.Unknown;
+    private KeptStatus _kept = KeptStatus.Unknown;
     private Configuration _askedIn = Configuration.Empty;
     private bool _isAskedIncomplete;
     private bool _areOffersIncomplete;
@@ -31,7 +31,7 @@ internal sealed class ModelServer(int number)
     public bool IsLive { get; private set; }
 
     /// <summary>The status at the last observation.</summary>
-    public ref readonly RaftStatus Status => ref _status;
+    public ref readonly RaftStatus Status => ref _kept.Value;
 
     public ReplicaLog Log { get; private set; } = new();
 
@@ -67,15 +67,15 @@ internal sealed class ModelServer(int number)
         Incarnation = seen.Incarnation;
         IsLive = true;
         EnterTerm();
-        Stand(seen.Log, seen.Now);
+        Stand(seen);
 
         // The server may have handled messages that came during its start in this very step. One of them may have asked
         // it to campaign, which the model does not know.
-        LogIndex told = _ackedIn == _status.Term ? _acked : LogIndex.Zero;
-        Matched = LogIndex.Min(Heard.IsIncomplete ? _status.LastIndex : told, _status.LastIndex);
+        LogIndex told = _ackedIn == Status.Term ? _acked : LogIndex.Zero;
+        Matched = LogIndex.Min(Heard.IsIncomplete ? Status.LastIndex : told, Status.LastIndex);
         Match();
         Matched = LogIndex.Max(Matched, OfferedAndThere(Log));
-        _isAskedIncomplete = _status.Role != RaftRole.Follower || _status.Vote == _status.Self;
+        _isAskedIncomplete = Status.Role != RaftRole.Follower || Status.Vote == Status.Self;
         IsCalled = null;
         Heard.Clear();
         Deferred.Clear();
@@ -85,20 +85,20 @@ internal sealed class ModelServer(int number)
     /// <summary>Takes over the observed status, after the step was explained.</summary>
     public void Advance(in ServerObservation seen, in RaftStatus now)
     {
-        LogPosition before = new(_status.LastIndex, _status.LastTerm);
-        bool hasCampaigned = now.Term > _status.Term && now.Vote == now.Self;
+        LogPosition before = new(Status.LastIndex, Status.LastTerm);
+        bool hasCampaigned = now.Term > Status.Term && now.Vote == now.Self;
 
         // A newer term ends the pre-vote of the one before, so a server that is a pre-candidate in both has asked
         // again.
         bool asks = now.Role == RaftRole.PreCandidate
-            && (_status.Role != RaftRole.PreCandidate || now.Term != _status.Term);
+            && (Status.Role != RaftRole.PreCandidate || now.Term != Status.Term);
         bool hasMoved = before.Index != now.LastIndex || before.Term != now.LastTerm;
-        if (now.Term != _status.Term)
+        if (now.Term != Status.Term)
         {
             EnterTerm();
         }
 
-        Stand(seen.Log, now);
+        Stand(seen);
         if (hasCampaigned || asks)
         {
             // The server may have asked with the end of its log at any moment of this step.
@@ -135,7 +135,7 @@ internal sealed class ModelServer(int number)
     /// <summary>Handles the stop of the server.</summary>
     public void Stop()
     {
-        Newest = _status.Term > Heard.Newest ? _status.Term : Heard.Newest;
+        Newest = Status.Term > Heard.Newest ? Status.Term : Heard.Newest;
         IsLive = false;
         _offers.Clear();
         _areOffersIncomplete = false;
@@ -191,7 +191,7 @@ internal sealed class ModelServer(int number)
     /// <summary>Returns whether a majority of a configuration has answered that it would vote for the server.</summary>
     public bool IsWantedBy(Configuration configuration)
     {
-        int votes = configuration.IsVoter(_status.Self) ? 1 : 0;
+        int votes = configuration.IsVoter(Status.Self) ? 1 : 0;
         foreach (ServerId server in _willing)
         {
             votes += configuration.IsVoter(server) ? 1 : 0;
@@ -225,12 +225,12 @@ internal sealed class ModelServer(int number)
             return;
         }
 
-        if (term < _status.Term)
+        if (term < Status.Term)
         {
             return;
         }
 
-        if (term > _status.Term)
+        if (term > Status.Term)
         {
             Heard.AddTerm(term);
         }
@@ -255,14 +255,14 @@ internal sealed class ModelServer(int number)
             case RaftMessageKind.TimeoutNow:
                 Heard.AddCall(term, message.From);
                 break;
-            case RaftMessageKind.AppendReply when !message.Reject && term == _status.Term && IsOfItsDisk(message.From, from):
+            case RaftMessageKind.AppendReply when !message.Reject && term == Status.Term && IsOfItsDisk(message.From, from):
                 HearMatch(message.From, message.Index);
                 break;
         }
     }
 
     /// <summary>Returns whether a log ending there is at least as new as the server's own (dissertation §3.6.1).</summary>
-    public bool IsUpToDate(in LogPosition last) => Rulebook.IsUpToDate(last, _status);
+    public bool IsUpToDate(in LogPosition last) => Rulebook.IsUpToDate(last, Status);
 
     private bool IsUpToDate(in RaftMessage vote) => IsUpToDate(new LogPosition(vote.Index, vote.LogTerm));
 
@@ -270,13 +270,13 @@ internal sealed class ModelServer(int number)
     private LogIndex MatchedIn(Term term)
     {
         LogIndex told = term == _ackedIn ? _acked : LogIndex.Zero;
-        return term == _status.Term ? LogIndex.Max(Matched, told) : told;
+        return term == Status.Term ? LogIndex.Max(Matched, told) : told;
     }
 
     // Another message from a leader that the server already follows explains nothing new.
     private void HearLeader(in RaftMessage message)
     {
-        if (message.Term != _status.Term || message.From != _status.Leader || _status.Role != RaftRole.Follower)
+        if (message.Term != Status.Term || message.From != Status.Leader || Status.Role != RaftRole.Follower)
         {
             Heard.AddLeader(message.Term, message.From);
         }
@@ -287,7 +287,7 @@ internal sealed class ModelServer(int number)
     private void HearAppend(in RaftMessage append)
     {
         LogPosition end = ToldEntries.EndOf(append);
-        if (append.Term == _status.Term && Heard.Appends.Count == 0 && Has(end))
+        if (append.Term == Status.Term && Heard.Appends.Count == 0 && Has(end))
         {
             Matched = LogIndex.Max(Matched, end.Index);
             Heard.AddCommit(LogIndex.Min(append.Commit, end.Index));
@@ -319,7 +319,7 @@ internal sealed class ModelServer(int number)
 
     private void HearWilling(in RaftMessage reply, DiskId from)
     {
-        if (reply.Term == _status.Term.Next && IsOfItsDisk(reply.From, from) && !_willing.Contains(reply.From))
+        if (reply.Term == Status.Term.Next && IsOfItsDisk(reply.From, from) && !_willing.Contains(reply.From))
         {
             _willing.Add(reply.From);
         }
@@ -327,7 +327,7 @@ internal sealed class ModelServer(int number)
 
     // §3.5, and docs/RAFT.md (5): an answer counts only if it comes from the disk that was added to the configuration.
     private bool IsOfItsDisk(ServerId server, DiskId disk) =>
-        !_status.Configuration.TryFind(server, out ConfiguredServer known) || known.Disk == disk;
+        !Status.Configuration.TryFind(server, out ConfiguredServer known) || known.Disk == disk;
 
     private void HearMatch(ServerId server, LogIndex index)
     {
@@ -341,10 +341,10 @@ internal sealed class ModelServer(int number)
     // there was no room for all messages, they may have contained the whole log.
     private void Match()
     {
-        Matched = Heard.IsIncomplete ? _status.LastIndex : Matched;
+        Matched = Heard.IsIncomplete ? Status.LastIndex : Matched;
         foreach (ToldEntries told in Heard.Appends)
         {
-            if (told.Term == _status.Term && Has(told.End))
+            if (told.Term == Status.Term && Has(told.End))
             {
                 Matched = LogIndex.Max(Matched, told.End.Index);
             }
@@ -375,9 +375,5 @@ internal sealed class ModelServer(int number)
         _isAskedIncomplete = false;
     }
 
-    private void Stand(ReplicaLog log, in RaftStatus now)
-    {
-        _status = now;
-        Log = log;
-    }
+    private void Stand(in ServerObservation seen) => (_kept, Log) = (seen.Kept, seen.Log);
 }

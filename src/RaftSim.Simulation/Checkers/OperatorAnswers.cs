@@ -20,7 +20,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
     // The last step in which each server led, by its number and id; far in the future while it leads.
     private readonly SortedDictionary<(int Server, ServerId Id), long> _led = [];
     private readonly SortedDictionary<ServerId, Term> _lastLed = [];
-    private readonly SortedDictionary<int, ServerId> _ids = [];
+    private readonly PerServer<ServerId> _ids = new(_ => default);
     private Configuration _latest = Configuration.Empty;
     private LogIndex _followed;
     private long _steps;
@@ -36,7 +36,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
     {
         if (request is RemoveServerRequest or TransferLeadershipRequest or LeaveRequest)
         {
-            bool isOut = _ids.TryGetValue(server, out ServerId id) && _latest.Servers.Length > 0 && !_latest.Contains(id);
+            bool isOut = _ids[server] is { IsNone: false } id && _latest.Servers.Length > 0 && !_latest.Contains(id);
             _calls.Add(request, (shown.Last, _steps, isOut));
         }
     }

@@ -51,6 +51,11 @@ internal sealed class PagedList<T>
     /// <summary>Removes everything after the first <paramref name="count"/> items.</summary>
     public void Keep(int count)
     {
+        if (count >= Count)
+        {
+            return;
+        }
+
         while (Count > count)
         {
             Count--;

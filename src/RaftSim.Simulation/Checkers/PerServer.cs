@@ -7,25 +7,15 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="make">Creates the data for a server, given its number.</param>
 internal sealed class PerServer<T>(Func<int, T> make)
 {
-    private readonly List<T> _kept = [];
+    private T[] _kept = [];
 
     /// <summary>The data for a server.</summary>
     public T this[int server]
     {
-        get
-        {
-            while (_kept.Count <= server)
-            {
-                _kept.Add(make(_kept.Count));
-            }
-
-            return _kept[server];
-        }
-
-        set
-        {
-            _ = this[server];
-            _kept[server] = value;
-        }
+        get => (server < _kept.Length ? _kept : GrowTo(server))[server];
+        set => (server < _kept.Length ? _kept : GrowTo(server))[server] = value;
     }
+
+    private T[] GrowTo(int server) =>
+        _kept = [.. _kept, .. Enumerable.Range(_kept.Length, server + 1 - _kept.Length).Select(make)];
 }

@@ -31,6 +31,9 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
     private readonly List<LogIndex> _deposed = [];
     private LogIndex _followed;
 
+    /// <summary>Decodes the configurations in logs.</summary>
+    public ConfigurationCodec Codec { get; init; } = WireCodec.Configurations;
+
     /// <inheritdoc/>
     public string Name => "settings-history";
 
@@ -109,7 +112,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         {
             if (log.EntryAt(index) is { Kind: EntryKind.Configuration } entry)
             {
-                _known.Add((index, Gist(WireCodec.Configurations.Decode(entry.Payload))), true);
+                _known.Add((index, Gist(Codec.Decode(entry.Payload))), true);
             }
         }
 

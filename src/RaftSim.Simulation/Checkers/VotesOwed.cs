@@ -67,7 +67,7 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         }
 
         Require(observation.Server, voter, observation.Now);
-        voter.Stand(observation.Now);
+        voter.Kept = observation.Kept;
     }
 
     private bool IsOwed(int server, Voter voter, in RaftMessage message, MonoTime at)
@@ -111,7 +111,7 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
 
     private sealed class Voter
     {
-        private RaftStatus _status;
+        public KeptStatus Kept { get; set; } = KeptStatus.Default;
 
         /// <summary>The incarnation of the server; 0 if it is down or was not observed yet.</summary>
         public int Incarnation { get; set; }
@@ -119,7 +119,7 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         public DiskId Disk { get; set; }
 
         /// <summary>The status at the last observation.</summary>
-        public ref readonly RaftStatus Status => ref _status;
+        public ref readonly RaftStatus Status => ref Kept.Value;
 
         /// <summary>When the server last received a Raft message.</summary>
         public MonoTime HeardAt { get; set; }
@@ -129,7 +129,5 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
 
         /// <summary>The request of the current step that the server must grant.</summary>
         public (Term Term, ServerId Candidate, LogPosition Last)? Request { get; set; }
-
-        public void Stand(in RaftStatus status) => _status = status;
     }
 }

@@ -65,7 +65,7 @@ public sealed partial class SimDisk
         SimDiskFile file = _durableNames[chosen];
         bool isSnapshot = SnapshotFormat.TryParseName(chosen, out _);
         int later = files.Count(other => other.CompareTo(chosen) > 0 && !SnapshotFormat.TryParseName(other, out _));
-        int bytes = isSnapshot || later > 1 ? file.DurableLength : ProvenBytes(file.Durable);
+        int bytes = isSnapshot || later > 1 ? file.DurableLength : ProvenBytes(file.ReadDurable());
         file.FlipBit((int)prng.Below((ulong)bytes), (int)prng.Below(8));
         Note(SimDiskFault.BitFlip);
         return true;

@@ -10,9 +10,9 @@ internal sealed class SimDiskFile
     internal const int SectorBytes = 512;
 
     private readonly List<Change> _changes = [];
-    private byte[] _seen = [];
+    private readonly SparseBytes _seen = new();
+    private readonly SparseBytes _durable = new();
     private int _seenLength;
-    private byte[] _durable = [];
     private int _durableLength;
     private byte[] _images = [];
     private int _imagesLength;
@@ -31,13 +31,13 @@ internal sealed class SimDiskFile
     {
         SimDiskFile copy = new()
         {
-            _seen = [.. _seen],
             _seenLength = _seenLength,
-            _durable = [.. _durable],
             _durableLength = _durableLength,
             _images = [.. _images],
             _imagesLength = _imagesLength,
         };
+        copy._seen.CopyFrom(_seen, 0, _seenLength);
+        copy._durable.CopyFrom(_durable, 0, _durableLength);
         copy._changes.AddRange(_changes);
         return copy;
     }
@@ -46,22 +46,21 @@ internal sealed class SimDiskFile
     {
         int start = (int)Math.Min(offset, _seenLength);
         int count = Math.Min(buffer.Length, _seenLength - start);
-        _seen.AsSpan(start, count).CopyTo(buffer);
+        _seen.Read(start, buffer[..count]);
         return count;
     }
 
     internal void Write(int offset, ReadOnlySpan<byte> data)
     {
         int end = checked(offset + data.Length);
-        Grow(ref _seen, end);
         _seenLength = Math.Max(_seenLength, end);
-        data.CopyTo(_seen.AsSpan(offset));
+        _seen.Write(offset, data);
 
         // The image consists of whole sectors, because the cached page reaches the disk, not the bytes of one write.
         int from = offset / SectorBytes * SectorBytes;
         int to = Math.Min(RoundUp(end), _seenLength);
         Grow(ref _images, checked(_imagesLength + (to - from)));
-        _seen.AsSpan(from, to - from).CopyTo(_images.AsSpan(_imagesLength));
+        _seen.Read(from, _images.AsSpan(_imagesLength, to - from));
         _changes.Add(new(ChangeKind.Write, from, to, _imagesLength));
         _imagesLength += to - from;
     }
@@ -70,7 +69,6 @@ internal sealed class SimDiskFile
     {
         if (length > _seenLength)
         {
-            Grow(ref _seen, length);
             _changes.Add(new(ChangeKind.Fill, _seenLength, length, 0));
             _seenLength = length;
         }
@@ -78,12 +76,7 @@ internal sealed class SimDiskFile
 
     internal void Truncate(int length)
     {
-        if (length < _seenLength)
-        {
-            _seen.AsSpan(length, _seenLength - length).Clear();
-        }
-
-        Grow(ref _seen, length);
+        _seen.Clear(length, _seenLength);
         _seenLength = length;
         _changes.Add(new(ChangeKind.Truncate, length, length, 0));
     }
@@ -93,12 +86,7 @@ internal sealed class SimDiskFile
         foreach (Change change in _changes)
         {
             int to = Math.Min(change.To, _seenLength);
-            Grow(ref _durable, to);
-            if (change.From < to)
-            {
-                _seen.AsSpan(change.From, to - change.From).CopyTo(_durable.AsSpan(change.From));
-            }
-
+            _durable.CopyFrom(_seen, change.From, to);
             SetDurableLength(change.Kind == ChangeKind.Truncate ? to : Math.Max(_durableLength, to));
         }
 
@@ -119,7 +107,12 @@ internal sealed class SimDiskFile
 
     internal int DurableLength => _durableLength;
 
-    internal ReadOnlySpan<byte> Durable => _durable.AsSpan(0, _durableLength);
+    internal byte[] ReadDurable()
+    {
+        byte[] bytes = new byte[_durableLength];
+        _durable.Read(0, bytes);
+        return bytes;
+    }
 
     internal void FlipBit(int offset, int bit)
     {
@@ -141,13 +134,8 @@ internal sealed class SimDiskFile
         }
 
         Forget();
-        Grow(ref _seen, _durableLength);
-        Durable.CopyTo(_seen);
-        if (_durableLength < _seenLength)
-        {
-            _seen.AsSpan(_durableLength, _seenLength - _durableLength).Clear();
-        }
-
+        _seen.CopyFrom(_durable, 0, _durableLength);
+        _seen.Clear(_durableLength, _seenLength);
         _seenLength = _durableLength;
     }
 
@@ -167,7 +155,6 @@ internal sealed class SimDiskFile
         {
             if (prng.Chance(shares, 4))
             {
-                Grow(ref _durable, change.To);
                 SetDurableLength(change.To);
             }
 
@@ -200,26 +187,20 @@ internal sealed class SimDiskFile
 
     private void KeepSector(in Change change, int from, int to)
     {
-        Grow(ref _durable, to);
         SetDurableLength(Math.Max(_durableLength, to));
-        Span<byte> sector = _durable.AsSpan(from, to - from);
         if (change.Kind == ChangeKind.Fill)
         {
-            sector.Clear();
+            _durable.Clear(from, to);
         }
         else
         {
-            _images.AsSpan(change.Image + (from - change.From), to - from).CopyTo(sector);
+            _durable.Write(from, _images.AsSpan(change.Image + (from - change.From), to - from));
         }
     }
 
     private void SetDurableLength(int length)
     {
-        if (length < _durableLength)
-        {
-            _durable.AsSpan(length, _durableLength - length).Clear();
-        }
-
+        _durable.Clear(length, _durableLength);
         _durableLength = length;
     }
 

@@ -324,8 +324,21 @@ public sealed partial class SimNetwork
         return row[to] is { } link ? link : row[to] = new Link(from, to, _draw.At(from).At(to));
     }
 
-    private readonly record struct Message(
-        int From, int To, Envelope Envelope, byte[]? Bytes, int Connection, FaultKind? Copy = null);
+    private readonly struct Message(int from, int to, in Envelope envelope, byte[]? bytes, int connection, FaultKind? copy = null)
+    {
+        // A field, because a property would copy the envelope at each use.
+        public readonly Envelope Envelope = envelope;
+
+        public int From { get; } = from;
+
+        public int To { get; } = to;
+
+        public byte[]? Bytes { get; } = bytes;
+
+        public int Connection { get; } = connection;
+
+        public FaultKind? Copy { get; init; } = copy;
+    }
 
     private sealed class Port(SimNetwork network, int server) : ITransport
     {

@@ -54,7 +54,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     private FirstEffect _pauseEffect;
     private ServerInput[] _inbox = new ServerInput[16];
-    private RaftStatus _status = SimWorld.Unknown;
+    private (long World, MonoTime Shown) _read = (-1, default);
 
     public int Number { get; } = number;
 
@@ -72,7 +72,11 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The running server; <see langword="null"/> while it is down.</summary>
     public ServerNode? Node { get; set; }
 
-    public SimClock Clock { get; set; }
+    public SimClock Clock
+    {
+        get;
+        set => (field, _read.World) = (value, -1);
+    }
 
     public SimApplyStage? Apply { get; set; }
 
@@ -92,7 +96,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public long DeadlineAt { get; set; } = long.MaxValue;
 
     /// <summary>The status at the last observation. It stays while the server is down.</summary>
-    public ref readonly RaftStatus Status => ref _status;
+    public ref readonly RaftStatus Status => ref Kept.Value;
+
+    public KeptStatus Kept { get; set; } = KeptStatus.Unknown;
 
     /// <summary>Whether this incarnation was observed yet.</summary>
     public bool IsObserved { get; set; }
@@ -236,8 +242,8 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
         return ApplyMean;
     }
 
-    /// <summary>Stores the status at an observation.</summary>
-    public void Saw(in RaftStatus status) => _status = status;
+    /// <summary>Returns what the clock shows. Many checkers ask at the same moment, so the last result is kept.</summary>
+    public MonoTime TimeAt(long world) => (_read.World == world ? _read : _read = (world, Clock.At(world))).Shown;
 
     public void Enqueue(in ServerInput input)
     {

@@ -228,7 +228,7 @@ public sealed partial class SimWorld
         }
 
         server.DeadlineAt = long.MaxValue;
-        if (server.Node!.NextDeadline > server.Clock.At(Timeline.Now))
+        if (server.Node!.NextDeadline > server.TimeAt(Timeline.Now))
         {
             ScheduleDeadline(server);
         }
@@ -261,7 +261,7 @@ public sealed partial class SimWorld
         NoteContacts(server, inputs);
         try
         {
-            server.Node!.Handle(inputs, server.Clock.At(Timeline.Now));
+            server.Node!.Handle(inputs, server.TimeAt(Timeline.Now));
         }
         catch (Exception exception) when (exception is not (ViolationException or SimulationFailedException))
         {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
@@ -16,18 +17,18 @@ public sealed partial class SimWorld
     internal void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
     {
         AppliedObservation observation = new(server.Number, server.Incarnation, entry, result);
-        foreach (IChecker checker in ListenersTo(server).Applied)
+        foreach (Listeners.Handler<AppliedObservation> check in ListenersTo(server).Applied)
         {
-            checker.Applied(observation);
+            check(observation);
         }
     }
 
     internal void Observe(SimServer server, ReadOnlyMemory<byte> query, LogIndex applied, ReadOnlyMemory<byte> result)
     {
         QueryObservation observation = new(server.Number, query, applied, result);
-        foreach (IChecker checker in ListenersTo(server).Queried)
+        foreach (Listeners.Handler<QueryObservation> check in ListenersTo(server).Queried)
         {
-            checker.Queried(observation);
+            check(observation);
         }
     }
 
@@ -41,9 +42,9 @@ public sealed partial class SimWorld
 
     private void Observe(int from, in Envelope envelope)
     {
-        foreach (IChecker checker in ListenersTo(At(from)).Sent)
+        foreach (Listeners.MessageHandler check in ListenersTo(At(from)).Sent)
         {
-            checker.Sent(from, envelope);
+            check(from, envelope);
         }
 
         _injector?.Answers?.Keep(from, envelope);
@@ -59,9 +60,9 @@ public sealed partial class SimWorld
             }
 
             ref readonly Envelope envelope = ref input.Envelope;
-            foreach (IChecker checker in ListenersTo(server).Received)
+            foreach (Listeners.MessageHandler check in ListenersTo(server).Received)
             {
-                checker.Received(server.Number, envelope);
+                check(server.Number, envelope);
             }
 
             if (server.Node is { IsStarted: true } node)
@@ -80,10 +81,18 @@ public sealed partial class SimWorld
             return false;
         }
 
-        // The status is large, and nearly every step changes it. So it is copied only once, and otherwise read in
-        // place.
-        ref readonly RaftStatus before = ref server.IsObserved ? ref server.Status : ref Unknown;
-        RaftStatus now = raft.Status;
+        Observe(server, node, raft);
+        return true;
+    }
+
+    // Not inlined, because its large locals would then be cleared in every step.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Observe(SimServer server, ServerNode node, RaftNode raft)
+    {
+        KeptStatus last = server.IsObserved ? server.Kept : KeptStatus.Unknown;
+        KeptStatus kept = new(raft.Status);
+        ref readonly RaftStatus before = ref last.Value;
+        ref readonly RaftStatus now = ref kept.Value;
         RaftChanges changes = Compare(before, now);
         LogIndex changedFrom = (changes & (RaftChanges.Appended | RaftChanges.Truncated)) == RaftChanges.None
             && before.LogStart == now.LogStart
@@ -97,9 +106,9 @@ public sealed partial class SimWorld
 
         _hash.Add(server.Log.HashAt(now.LastIndex));
         ServerObservation observation = new(
-            server.Number, server.Incarnation, node.Disk, before, now, changes, server.Log, changedFrom);
+            server.Number, server.Incarnation, node.Disk, last, kept, changes, server.Log, changedFrom);
         server.IsObserved = true;
-        server.Saw(now);
+        server.Kept = kept;
         server.DiskId = node.Disk;
         if (observation.BecameLeader)
         {
@@ -107,9 +116,9 @@ public sealed partial class SimWorld
         }
 
         TellChange(server, observation);
-        foreach (IChecker checker in ListenersTo(server).Observe)
+        foreach (Listeners.Handler<ServerObservation> check in ListenersTo(server).Observe)
         {
-            checker.Observe(observation);
+            check(observation);
         }
 
         if (!IsCopy(server.Number))
@@ -118,8 +127,6 @@ public sealed partial class SimWorld
             _injector?.Noticed(observation);
             EndAdopted(observation);
         }
-
-        return true;
     }
 
     private static RaftChanges Compare(in RaftStatus before, in RaftStatus now)
@@ -171,6 +178,11 @@ public sealed partial class SimWorld
     {
         SimServer asked = _servers[server];
         long bound = (asked.Options.RequestTimeout * 2).Nanos;
+        if (asked.Open.Count == 0 || asked.Open[0].AskedAt.Nanos + bound >= Timeline.Now)
+        {
+            return false;
+        }
+
         SimRequest? first = asked.Open.Find(
             static request => request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
         return first is not null && first.AskedAt.Nanos + bound < Timeline.Now
@@ -212,13 +224,13 @@ public sealed partial class SimWorld
 
     private ServerSight Sight(SimServer server)
     {
-        MonoTime now = server.Clock.At(Timeline.Now);
+        MonoTime now = server.TimeAt(Timeline.Now);
         WallTime wall = server.WallClockOrigin + new Duration(now.Nanos);
         return new ServerSight(
             now, wall, server.Incarnation, server.Options.FailureTimeout, server.Node?.AutopilotState);
     }
 
-    private MonoTime ClockOf(int server) => At(server).Clock.At(Timeline.Now);
+    private MonoTime ClockOf(int server) => At(server).TimeAt(Timeline.Now);
 
     private bool IsApplying(int server) => At(server).Node?.Raft?.Status is { } status && status.Applied < status.Commit;
 
@@ -275,9 +287,9 @@ public sealed partial class SimWorld
             }
 
             ReplyObservation observation = new(server.Number, request.Request, reply) { AskedAt = request.AskedAt };
-            foreach (IChecker checker in world.ListenersTo(server).Replied)
+            foreach (Listeners.Handler<ReplyObservation> check in world.ListenersTo(server).Replied)
             {
-                checker.Replied(observation);
+                check(observation);
             }
         }
 

@@ -55,12 +55,13 @@ public sealed partial class SimWorld
         server.BusyUntil = Timeline.Now;
         server.DisturbedAt = Timeline.Now;
         server.DeadlineAt = long.MaxValue;
-        MonoTime now = server.Clock.At(Timeline.Now);
+        MonoTime now = server.TimeAt(Timeline.Now);
         ServerOptions options = server.Options with
         {
             // The wall clock is wrong only by its skew, whatever the monotonic clock shows.
             WallClockOrigin = server.Options.WallClockOrigin + server.WallSkew
                 + new Duration(Timeline.Now - now.Nanos),
+            Raft = server.Options.Raft with { Codec = _configurations },
         };
         server.WallClockOrigin = options.WallClockOrigin;
         Guard(server, () => server.Node = new ServerNode(

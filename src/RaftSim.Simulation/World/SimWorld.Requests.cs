@@ -36,9 +36,9 @@ public sealed partial class SimWorld
         _hash.Add(made.Id);
         Watched(() =>
         {
-            foreach (IChecker checker in ListenersTo(asked).Requested)
+            foreach (Action<int, ServerRequest> check in ListenersTo(asked).Requested)
             {
-                checker.Requested(server, request);
+                check(server, request);
             }
 
             Take(asked, ServerInput.Requested(made.Id, request));

@@ -3,7 +3,6 @@ using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.States;
 using RaftSim.Simulation.Timing;
-using RaftSim.Wire;
 
 namespace RaftSim.Simulation;
 
@@ -34,6 +33,7 @@ public sealed partial class SimWorld
     private readonly ServerRegistry _registry;
     private readonly StateWatch _states;
     private readonly IChecker[] _checkers;
+    private readonly ConfigurationCodec _configurations = new SharedConfigurations().Codec;
     private readonly Listeners _listeners;
     private readonly List<SimRequest> _requests = [];
     private readonly SortedSet<string> _sometimes = new(StringComparer.Ordinal);
@@ -83,7 +83,7 @@ public sealed partial class SimWorld
         _servers = new SimServer[servers];
         LastObservedIndex shown = new();
         _linearizability = new Linearizability(_history, shown);
-        _settings = new SettingsHistory(_history, shown);
+        _settings = new SettingsHistory(_history, shown) { Codec = _configurations };
         _contacts = new Contacts(
             number => Sight(At(number)),
             number => At(number).Node?.AutopilotStateAt(ClockOf(number)));
@@ -94,7 +94,7 @@ public sealed partial class SimWorld
         _checkers =
         [
             _registry, new OneVote(IsCopy), _history, _elections, new LogMatching(), new LeaderCompleteness(_history),
-            new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(WireCodec.Configurations.Decode),
+            new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
             new StateMachineSafety(_history),
             new ExactlyOnce(), new Checkers.Durability(_history), _linearizability, _settings,
             _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),

@@ -1,0 +1,17 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>A status that checkers can keep without a copy of their own. It is large, and nearly every step changes it.</summary>
+internal sealed class KeptStatus(in RaftStatus status)
+{
+    private readonly RaftStatus _status = status;
+
+    /// <summary>The status in which all values have their defaults.</summary>
+    public static KeptStatus Default { get; } = new(default);
+
+    /// <summary>The status of a server before its first observation.</summary>
+    public static KeptStatus Unknown { get; } = new(SimWorld.Unknown);
+
+    public ref readonly RaftStatus Value => ref _status;
+}
