@@ -15,12 +15,26 @@ internal static partial class MachineLimit
     private const int Rounds = 500;
     private const int Bytes = 512;
 
-    /// <summary>Returns the median times of one sync and one round trip over loopback, in milliseconds.</summary>
-    public static (double Sync, double RoundTrip) Measure(string folder) => (MeasureSync(folder), MeasureRoundTrip());
+    /// <summary>
+    /// Returns median times in milliseconds: of a sync alone, of one while two other files on the disk are synced, too, and of
+    /// a round trip over loopback.
+    /// </summary>
+    public static (double Sync, double SharedSync, double RoundTrip) Measure(string folder) =>
+        (MeasureSyncs(folder, 1), MeasureSyncs(folder, 3), MeasureRoundTrip());
 
-    private static double MeasureSync(string folder)
+    private static double MeasureSyncs(string folder, int files)
     {
-        string path = Path.Combine(folder, "limit");
+        Task<double>[] writers =
+        [
+            .. Enumerable.Range(0, files).Select(file => Task.Factory.StartNew(
+                () => MeasureSync(Path.Combine(folder, $"limit {file}")),
+                CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)),
+        ];
+        return writers.Average(static writer => writer.GetAwaiter().GetResult());
+    }
+
+    private static double MeasureSync(string path)
+    {
         byte[] block = new byte[Bytes];
         using SafeFileHandle file = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite);
         RandomAccess.Write(file, new byte[Rounds * Bytes], 0);

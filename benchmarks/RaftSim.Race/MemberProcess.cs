@@ -29,6 +29,8 @@ internal static class MemberProcess
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
             server, listen, builder => builder.Services.Configure<OperatorApiOptions>(api => Secure(api, tls)));
+        await using WebApplication empty = StateMachineWebHost.Create(new EmptyServer(), "127.0.0.1:0");
+        await empty.StartAsync();
         await server.StartAsync();
         await port.StartAsync();
         while (await Console.In.ReadLineAsync() is { } question)
@@ -37,6 +39,7 @@ internal static class MemberProcess
             {
                 ["load", string callers, string seconds] =>
                     await LoadAsync(server, int.Parse(callers, CultureInfo.InvariantCulture), seconds),
+                ["empty"] => empty.Urls.First(),
                 _ when server.Status.Role == RaftRole.Leader => "yes",
                 _ => "no",
             });

@@ -108,7 +108,10 @@ internal static class Program
                     isSecure ? "without TLS" : "other build", parent.FullName, folder.FullName, Contest.Key, Contest.Value);
             RaceCertificate.Create(folder.FullName);
             await using RaftSimCluster own = new(
-                "RaftSim", null, folder.FullName, Contest.Key, Contest.Value, isSecure ? folder.FullName : null);
+                "RaftSim", null, folder.FullName, Contest.Key, Contest.Value, isSecure ? folder.FullName : null)
+            {
+                MeasuresEmptyPort = parent is null,
+            };
 
             // After Ctrl+C, whatever is being measured ends with its members.
             await using CancellationTokenRegistration end = cancellation.Register(() => KillAll(rival, own));

@@ -58,11 +58,16 @@ internal sealed class RaftSimCluster : IContender
 
     public string Name { get; }
 
+    /// <summary>Whether to also measure a gRPC port without a server.</summary>
+    public bool MeasuresEmptyPort { get; init; }
+
     public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways =>
     [
         ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default))),
         ("RemoteServer", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteTogetherAsync(member))),
         ("in process", LoadInsideAsync),
+        .. MeasuresEmptyPort ? [("empty gRPC port (no commits)", LoadEmptyAsync)]
+            : Array.Empty<(string, Func<int, int, TimeSpan, Task<Load>>)>(),
     ];
 
     public async Task StartAsync()
@@ -88,8 +93,10 @@ internal sealed class RaftSimCluster : IContender
         return -1;
     }
 
-    public async Task WriteAsync(int member, CancellationToken cancellation) =>
-        await new StateMachine.StateMachineClient(_channels[member]).ApplyAsync(_write, _token, cancellationToken: cancellation);
+    public Task WriteAsync(int member, CancellationToken cancellation) => WriteAsync(_channels[member], cancellation);
+
+    private async Task WriteAsync(GrpcChannel channel, CancellationToken cancellation) =>
+        await new StateMachine.StateMachineClient(channel).ApplyAsync(_write, _token, cancellationToken: cancellation);
 
     // Writes one value with the client that sends the commands of many callers together.
     private async Task WriteTogetherAsync(int member)
@@ -103,6 +110,12 @@ internal sealed class RaftSimCluster : IContender
     // Has callers inside the member's process write for a while.
     private async Task<Load> LoadInsideAsync(int member, int callers, TimeSpan duration) => Load.Parse(
         await _members[member]!.AskAsync(string.Create(CultureInfo.InvariantCulture, $"load {callers} {duration.TotalSeconds}")));
+
+    private async Task<Load> LoadEmptyAsync(int member, int callers, TimeSpan duration)
+    {
+        using GrpcChannel channel = Channels.To(new Uri(await _members[member]!.AskAsync("empty")).Port);
+        return await Load.MeasureAsync(callers, duration, () => WriteAsync(channel, default));
+    }
 
     public void Kill(int member) => _members[member]?.Kill();
 

@@ -5,10 +5,11 @@ namespace RaftSim.Race;
 /// <summary>Prints the medians of the turns. A ratio is the median of the ratios within each turn.</summary>
 internal sealed class Report(TextWriter output)
 {
-    public void PrintLimit((double Sync, double RoundTrip) limit)
+    public void PrintLimit((double Sync, double SharedSync, double RoundTrip) limit)
     {
         Write($"limit of this machine: {limit.Sync + (2 * limit.RoundTrip):0.00} ms");
         Write($"(one fdatasync of {limit.Sync:0.00} ms and two round trips of {limit.RoundTrip:0.000} ms)");
+        Write($"with three logs on this disk, as in the race, an fdatasync takes {limit.SharedSync:0.00} ms");
     }
 
     public void Print(RaceSettings settings, RaceResult result, IContender rival, IContender own)

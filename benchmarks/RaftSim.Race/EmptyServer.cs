@@ -1,0 +1,16 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Race;
+
+/// <summary>Answers each command at once and does nothing. With a gRPC port, it shows what the calls alone cost.</summary>
+internal sealed class EmptyServer : IOperator
+{
+    private readonly Task<ServerReply> _reply = Task.FromResult<ServerReply>(new CommandReply(new(1), default));
+
+    public string Name => "empty";
+
+    public string Region => "global";
+
+    public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) => _reply;
+}
