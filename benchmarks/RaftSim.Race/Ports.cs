@@ -3,23 +3,33 @@ using System.Net.Sockets;
 
 namespace RaftSim.Race;
 
+/// <summary>
+/// Chooses the ports of members, which need to know each other's ports before they start. They are below those that the system
+/// assigns, because another socket could get one of these while its member is not running.
+/// </summary>
 internal static class Ports
 {
-    /// <summary>Returns ports that are free now. Members need to know each other's ports before they start.</summary>
-    public static int[] Free(int count)
+    private const int First = 10_000;
+    private const int Count = 10_000;
+
+    // Races that run at the same time begin at different ports.
+    private static int _taken = Environment.ProcessId % 100 * 100;
+
+    /// <summary>Returns ports that are free now, and that no earlier call has returned.</summary>
+    public static int[] Free(int count) =>
+        [.. Enumerable.Range(0, Count).Select(static _ => First + (_taken++ % Count)).Where(IsFree).Take(count)];
+
+    private static bool IsFree(int port)
     {
-        TcpListener[] listeners = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        foreach (TcpListener listener in listeners)
+        using TcpListener listener = new(IPAddress.Loopback, port);
+        try
         {
             listener.Start();
+            return true;
         }
-
-        int[] ports = [.. listeners.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-        foreach (TcpListener listener in listeners)
+        catch (SocketException)
         {
-            listener.Stop();
+            return false;
         }
-
-        return ports;
     }
 }
