@@ -1,0 +1,62 @@
+using System.Runtime.InteropServices;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Requests in order of their identities. Those of one origin increase, so most requests enter at the end and leave at the
+/// front. Both take constant time on average, however many requests wait.
+/// </summary>
+internal sealed class OrderedRequests
+{
+    private static readonly CommandOrder _order = new();
+
+    // The places before _first are empty.
+    private readonly List<PendingRequest> _places = [];
+    private int _first;
+
+    /// <summary>The number of requests.</summary>
+    public int Count => _places.Count - _first;
+
+    /// <summary>The requests. They are valid until the next change.</summary>
+    public ReadOnlySpan<PendingRequest> All => CollectionsMarshal.AsSpan(_places)[_first..];
+
+    /// <summary>Adds a request with a new identity.</summary>
+    public void Add(PendingRequest pending)
+    {
+        bool isLast = Count == 0 || _order.Compare(_places[^1], pending) < 0;
+        _places.Insert(isLast ? _places.Count : ~PlaceOf(pending), pending);
+    }
+
+    /// <summary>Removes a request that was added.</summary>
+    public void Remove(PendingRequest pending)
+    {
+        if (_places[_first] == pending)
+        {
+            _places[_first++] = null!;
+        }
+        else
+        {
+            _places.RemoveAt(PlaceOf(pending));
+        }
+
+        if (_first > Count)
+        {
+            _places.RemoveRange(0, _first);
+            _first = 0;
+        }
+    }
+
+    private int PlaceOf(PendingRequest pending) => _places.BinarySearch(_first, Count, pending, _order);
+
+    private sealed class CommandOrder : IComparer<PendingRequest>
+    {
+        public int Compare(PendingRequest? x, PendingRequest? y)
+        {
+            CommandId left = x!.Command;
+            CommandId right = y!.Command;
+            int order = left.Origin.CompareTo(right.Origin);
+            order = order != 0 ? order : left.Incarnation.CompareTo(right.Incarnation);
+            return order != 0 ? order : left.Sequence.CompareTo(right.Sequence);
+        }
+    }
+}
