@@ -19,10 +19,40 @@ public sealed partial class ServerHost
             ? _traces.FollowAsync(request, traced => AskAsync(traced, cancellationToken))
             : AskAsync(request!, cancellationToken);
 
-    private async Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
+    // This method is not async, so that the answer resumes the caller without a step in between.
+    private Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        cancellationToken.ThrowIfCancellationRequested();
+        if (request is null)
+        {
+            return Task.FromException<ServerReply>(new ArgumentNullException(nameof(request)));
+        }
+
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return Task.FromCanceled<ServerReply>(cancellationToken);
+        }
+
+        long? askedAt = _metrics.BeginRequest();
+        Call call = new(this, request);
+        if (Post(call) is { } refusal)
+        {
+            return Task.FromResult<ServerReply>(refusal);
+        }
+
+        call.EndWhenCancelled(cancellationToken);
+        return _metrics.MeasuresRequests ? MeasureAsync(call, askedAt) : call.Task;
+    }
+
+    private async Task<ServerReply> MeasureAsync(Call call, long? askedAt)
+    {
+        ServerReply reply = await call.Task.ConfigureAwait(false);
+        _metrics.Answered(call.Request, reply, askedAt);
+        return reply;
+    }
+
+    // Passes a call to the server. Returns the reason if that is not possible.
+    private ErrorReply? Post(Call call)
+    {
         if (_apply is { IsCalling: true })
         {
             return new ErrorReply(ServerErrorKind.Refused, $"the state machine of {Name} must not call its own server")
@@ -31,9 +61,7 @@ public sealed partial class ServerHost
             };
         }
 
-        long? askedAt = _metrics.BeginRequest();
-        Call call = new(request);
-        ulong id;
+        ServerRequest request = call.Request;
         bool isAlone;
         lock (_calling)
         {
@@ -46,7 +74,7 @@ public sealed partial class ServerHost
 
             // With several callers it is faster to let requests gather until the loop takes them together.
             isAlone = _handlesAnywhere && _calls.Count == 0 && !isHeld;
-            id = ++_lastRequestId;
+            ulong id = call.Id = ++_lastRequestId;
             bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld
                 ? _inbox.TryHold(id, request, HoldMax)
                 : _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone));
@@ -65,18 +93,7 @@ public sealed partial class ServerHost
         }
 
         ScheduleBatchIfDue();
-        try
-        {
-            ServerReply reply = await call.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-            _metrics.Answered(request, reply, askedAt);
-            return reply;
-        }
-        catch (OperationCanceledException)
-        {
-            Remove(id);
-            ScheduleBatchIfDue();
-            throw;
-        }
+        return null;
     }
 
     /// <summary>The reply of a server that does not run: nothing was done.</summary>
@@ -91,7 +108,7 @@ public sealed partial class ServerHost
         }
     }
 
-    private void Answer(ulong requestId, ServerReply reply) => Remove(requestId)?.TrySetResult(reply);
+    private void Answer(ulong requestId, ServerReply reply) => Remove(requestId)?.Answer(reply);
 
     private Call? Remove(ulong requestId)
     {
@@ -118,15 +135,54 @@ public sealed partial class ServerHost
         string reason = _failure is null ? ShuttingDown : "the server has failed";
         foreach (Call call in left)
         {
-            call.TrySetResult(call.Request.IsWrite
+            call.Answer(call.Request.IsWrite
                 ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: whether this was done is not known")
                 : Unavailable(reason));
         }
     }
 
-    private sealed class Call(ServerRequest request)
+    private sealed class Call(ServerHost host, ServerRequest request)
         : TaskCompletionSource<ServerReply>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
+        private CancellationTokenRegistration _cancellation;
+
         public ServerRequest Request { get; } = request;
+
+        public ulong Id { get; set; }
+
+        // The answer may come at the same time. The lock ensures that a long-lived token never keeps an answered call.
+        public void EndWhenCancelled(CancellationToken token)
+        {
+            if (!token.CanBeCanceled)
+            {
+                return;
+            }
+
+            CancellationTokenRegistration registration =
+                token.UnsafeRegister(static (call, cancelled) => ((Call)call!).Cancel(cancelled), this);
+            lock (host._calling)
+            {
+                if (host._calls.ContainsKey(Id))
+                {
+                    _cancellation = registration;
+                    return;
+                }
+            }
+
+            registration.Unregister();
+        }
+
+        // The call must have been removed from the host.
+        public void Answer(ServerReply reply)
+        {
+            _cancellation.Unregister();
+            SetResult(reply);
+        }
+
+        private void Cancel(CancellationToken token)
+        {
+            host.Remove(Id)?.SetCanceled(token);
+            host.ScheduleBatchIfDue();
+        }
     }
 }

@@ -132,13 +132,11 @@ public sealed partial class ServerMetrics : IDisposable
 
     internal long? BeginRequest() => Start(_requestSeconds.Enabled);
 
+    /// <summary>Whether a listener needs <see cref="Answered"/>.</summary>
+    internal bool MeasuresRequests => _requests.Enabled || _requestSeconds.Enabled;
+
     internal void Answered(ServerRequest request, ServerReply reply, long? askedAt)
     {
-        if (!_requests.Enabled && askedAt is null)
-        {
-            return;
-        }
-
         var kind = new KeyValuePair<string, object?>("kind", request.GetType().Name);
         string? outcome = reply is ErrorReply error ? Enum.GetName(error.Kind) : "Done";
         _requests.Add(1, _server, kind, new("outcome", outcome));

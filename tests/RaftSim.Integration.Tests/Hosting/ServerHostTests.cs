@@ -118,6 +118,53 @@ public sealed class ServerHostTests
         }
     }
 
+    // Goal: when answers and a cancellation meet, each call ends once, with its answer or with the caller's token.
+    [Fact]
+    public async Task A_call_ends_with_its_answer_or_its_cancellation()
+    {
+        await using ServerHost server = Quick.Alone(new SumMachine());
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        for (int round = 0; round < 50; round++)
+        {
+            using CancellationTokenSource caller = new();
+            Task<ServerReply>[] calls =
+                [.. Enumerable.Range(0, 200).Select(_ => server.RequestAsync(SumMachine.Add(1), caller.Token))];
+            Assert.IsType<CommandReply>(await calls[0].WaitAsync(Quick.SafetyNet));
+            await caller.CancelAsync();
+
+            foreach (Task<ServerReply> call in calls)
+            {
+                Exception? thrown = await Record.ExceptionAsync(() => call.WaitAsync(Quick.SafetyNet));
+                Assert.True(thrown is null || (thrown as OperationCanceledException)?.CancellationToken == caller.Token);
+            }
+
+            Assert.True(server.RequestAsync(SumMachine.Add(1), caller.Token).IsCanceled);
+        }
+
+        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+    }
+
+    // Goal: a token that lives as long as the program does not keep the requests that were made with it.
+    [Fact]
+    public async Task A_token_does_not_keep_an_answered_request()
+    {
+        using CancellationTokenSource program = new();
+        await using ServerHost server = Quick.Alone();
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        List<WeakReference> asked = [];
+        for (int i = 0; i < 100; i++)
+        {
+            ServerRequest request = new GetRaftConfigurationRequest(true);
+            asked.Add(new(request));
+            await server.RequestAsync(request, program.Token).WaitAsync(Quick.SafetyNet);
+        }
+
+        GC.Collect();
+
+        // Buffers and stacks may still refer to the last ones.
+        Assert.InRange(asked.Count(static request => request.IsAlive), 0, 10);
+    }
+
     // Goal: if a state machine throws an exception, its state is undefined, so the server stops at once and reports the reason.
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
