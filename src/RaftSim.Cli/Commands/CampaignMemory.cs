@@ -12,14 +12,20 @@ internal static class CampaignMemory
     private const string FirstGeneration = "DOTNET_GCgen0size";
     private const string Region = "DOTNET_GCRegionSize";
     private const string Concurrent = "DOTNET_gcConcurrent";
+    private const string Server = "DOTNET_gcServer";
+    private const string Adaptation = "DOTNET_GCDynamicAdaptationMode";
+    private const string Heaps = "DOTNET_GCHeapCount";
+    private const string Unpinned = "DOTNET_GCNoAffinitize";
     private const string Profile = "DOTNET_TieredPGO";
 
     // The compiler waits for this long after the last new method before it optimizes those that are called often. New
     // methods are called all the time here, so it would run unoptimized code for minutes.
     private const string Delay = "DOTNET_TC_CallCountingDelayMs";
 
-    // Every processor runs a world at the same time.
-    private const long BytesOfProcessor = 128 << 20;
+    // Every processor runs a world at the same time. Each has a heap of its own, and they collect garbage together. With one
+    // heap, all others would wait for the one that collects.
+    private const long BytesOfHeapMax = 128 << 20;
+    private const long BytesOfHeapMin = 16 << 20;
     private const int ShareOfMemory = 16;
 
     // The runtime returns free regions to the operating system after each collection. With few large regions this costs less.
@@ -58,13 +64,18 @@ internal static class CampaignMemory
             return null;
         }
 
-        long bytes = Math.Min(processors * BytesOfProcessor, memory / ShareOfMemory);
-        long region = Math.Min(RegionBytesMax, 1L << BitOperations.Log2((ulong)bytes / 4));
+        long heaps = Math.Clamp(memory / ShareOfMemory / BytesOfHeapMin, 1, processors);
+        long bytes = Math.Min(BytesOfHeapMax, memory / ShareOfMemory / heaps);
+        long region = Math.Min(RegionBytesMax, 1L << BitOperations.Log2((ulong)bytes / 2));
         Dictionary<string, string> chosen = new(environment, StringComparer.Ordinal)
         {
             [FirstGeneration] = bytes.ToString("x", CultureInfo.InvariantCulture),
             [Region] = region.ToString("x", CultureInfo.InvariantCulture),
             [Concurrent] = "0",
+            [Server] = "1",
+            [Adaptation] = "0",
+            [Heaps] = heaps.ToString("x", CultureInfo.InvariantCulture),
+            [Unpinned] = "1",
         };
         chosen.TryAdd(Delay, "0");
         if (simulated < (ulong)_profilePaysFrom.Nanos)

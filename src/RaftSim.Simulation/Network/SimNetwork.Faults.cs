@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Simulation.Recording;
 using RaftSim.Wire;
@@ -132,11 +131,11 @@ public sealed partial class SimNetwork
         return side < _servers && 2 * side <= _servers;
     }
 
-    private static byte[] Encode(in Envelope envelope)
+    private byte[] Encode(in Envelope envelope)
     {
-        ArrayBufferWriter<byte> writer = new(256);
-        WireCodec.Encode(envelope, writer);
-        return writer.WrittenSpan.ToArray();
+        _encoded.ResetWrittenCount();
+        WireCodec.Encode(envelope, _encoded);
+        return _encoded.WrittenSpan.ToArray();
     }
 
     private bool IsLost(Link link, in Envelope envelope, Draw draw)

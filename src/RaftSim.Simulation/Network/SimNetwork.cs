@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Wire;
 
@@ -23,6 +24,7 @@ public sealed partial class SimNetwork
     private readonly Lookup<string, int> _addresses = new(StringComparer.Ordinal);
     private readonly SlotPool<Message> _messages = new();
     private readonly WireDecoder _decoder = new();
+    private readonly ArrayBufferWriter<byte> _encoded = new();
 
     internal SimNetwork(Timeline timeline, ulong seed, IReadOnlyList<ServerAddress> addresses, FaultCounts counts)
     {

@@ -13,12 +13,15 @@ public sealed class CampaignMemoryTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a long campaign gets 128 MB for each processor, and at most a sixteenth of the memory. Other variables stay.
+    // Goal: a long campaign gets a heap of 128 MB for each processor. Smaller and then fewer heaps keep them within a sixteenth
+    // of the memory. Other variables stay.
     [Theory]
-    [InlineData(2, 24, "10000000", "4000000")]
-    [InlineData(8, 24, "40000000", "4000000")]
-    [InlineData(8, 1, "4000000", "1000000")]
-    public void A_long_campaign_gets_memory_by_processors(int processors, long gigabytes, string size, string region)
+    [InlineData(2, 24, "2", "8000000", "4000000")]
+    [InlineData(12, 24, "c", "8000000", "4000000")]
+    [InlineData(2, 1, "2", "2000000", "1000000")]
+    [InlineData(64, 1, "4", "1000000", "800000")]
+    public void A_long_campaign_gets_memory_by_processors(
+        int processors, long gigabytes, string heaps, string size, string region)
     {
         IReadOnlyDictionary<string, string>? chosen =
             CampaignMemory.Choose(Range(1, 20), Environment("HOME=/home"), processors, gigabytes * Gigabyte);
@@ -26,10 +29,12 @@ public sealed class CampaignMemoryTests : IDisposable
         Assert.NotNull(chosen);
         Assert.Equal(
             [
-                "DOTNET_GCRegionSize", "DOTNET_GCgen0size", "DOTNET_TC_CallCountingDelayMs", "DOTNET_TieredPGO",
-                "DOTNET_gcConcurrent", "HOME",
+                "DOTNET_GCDynamicAdaptationMode", "DOTNET_GCHeapCount", "DOTNET_GCNoAffinitize", "DOTNET_GCRegionSize",
+                "DOTNET_GCgen0size", "DOTNET_TC_CallCountingDelayMs", "DOTNET_TieredPGO", "DOTNET_gcConcurrent",
+                "DOTNET_gcServer", "HOME",
             ],
             chosen.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(("1", heaps), (chosen["DOTNET_gcServer"], chosen["DOTNET_GCHeapCount"]));
         Assert.Equal(size, chosen["DOTNET_GCgen0size"]);
         Assert.Equal(region, chosen["DOTNET_GCRegionSize"]);
         Assert.Equal("0", chosen["DOTNET_gcConcurrent"]);
