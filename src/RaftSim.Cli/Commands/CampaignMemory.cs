@@ -40,7 +40,13 @@ internal static class CampaignMemory
     /// <summary>Starts the program again if a campaign is long enough for that, unless this is the second start.</summary>
     public static void Use(SimulationRequest request, Terminal terminal)
     {
+        // The runtime does not start if its regions do not fit into its address space, which `ulimit -v` makes smaller.
         long memory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        if (GC.GetConfigurationVariables().GetValueOrDefault("GCRegionRange") is long addresses and > 0)
+        {
+            memory = Math.Min(memory, addresses);
+        }
+
         if (Choose(request, terminal.Environment, Environment.ProcessorCount, memory) is { } chosen)
         {
             terminal.Restart?.Invoke(chosen);

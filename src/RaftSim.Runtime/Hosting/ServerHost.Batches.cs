@@ -11,7 +11,7 @@ public sealed partial class ServerHost
     private int _commands;
     private bool _isBatchScheduled;
 
-    /// <summary>The longest time for which a command is held back.</summary>
+    /// <summary>The time after which the server's own thread releases held commands.</summary>
     internal Duration HoldMax { private get; set; } = Duration.Milliseconds(2);
 
     /// <summary>The number of commands that are held back.</summary>

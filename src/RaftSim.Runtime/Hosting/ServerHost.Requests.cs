@@ -130,6 +130,7 @@ public sealed partial class ServerHost
             _isClosedToCalls = true;
             left = [.. _calls.Values];
             _calls.Clear();
+            _commands = 0;
         }
 
         string reason = _failure is null ? ShuttingDown : "the server has failed";
