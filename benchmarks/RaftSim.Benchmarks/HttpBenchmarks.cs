@@ -9,9 +9,10 @@ namespace RaftSim.Benchmarks;
 /// <summary>
 /// Compares reads of the operator API with an empty endpoint of the same web server, on the leader and on a follower of
 /// three servers in one process. Only the ratios are meaningful, because callers and servers share one machine.
+/// The warm-up is long, because the just-in-time compiler needs some seconds when all processors are busy.
 /// </summary>
-[WarmupCount(8)]
-[IterationCount(15)]
+[WarmupCount(100)]
+[IterationCount(40)]
 [InvocationCount(1, 1)]
 public class HttpBenchmarks : IAsyncDisposable
 {
