@@ -44,7 +44,10 @@ public sealed partial class ServerNode
             }
             else if (_verifying.Restore != request.Step.Restore)
             {
-                Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"restore {request.Step.Restore} was not verified"));
+                // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
+                Complete(pending, _replicated.Restoring!.Term < _raft!.Term
+                    ? RestoreGone
+                    : new ErrorReply(ServerErrorKind.Refused, $"restore {request.Step.Restore} was not verified"));
             }
 
             return;

@@ -53,6 +53,29 @@ public sealed class RestoreTests
         Assert.IsType<CommandReply>(check.Reply);
     }
 
+    // Goal: a new leader gives the true reason for its refusal, even before it has learned that the check was committed.
+    [Fact]
+    public void A_restore_of_an_earlier_leader_is_refused_as_dropped()
+    {
+        for (ulong seed = 1; seed <= 20; seed++)
+        {
+            SimWorld world = new(seed, servers: 3);
+            int leader = world.AwaitLeader();
+            SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
+            LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
+                new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
+            world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+            world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+            world.Kill(leader);
+            world.Await(() => world.Leader is not null, "a new leader");
+
+            ErrorReply refusal =
+                world.Ask<ErrorReply>(world.Leader!.Value, new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+
+            Assert.StartsWith("the restore was dropped", refusal.Text, StringComparison.Ordinal);
+        }
+    }
+
     // Goal: state can be restored while all these faults strike, and every checker accepts the result.
     [Fact]
     public void Restores_survive_faults()
