@@ -79,7 +79,8 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
 
     private sealed class Leader(DiskId disk)
     {
-        private readonly Lookup<ServerId, (DiskId Disk, LogIndex AddedAt, LogIndex Match)> _matches = new();
+        // Each membership of a server has its own entry, because replies of an earlier one can arrive at any time.
+        private readonly Lookup<(ServerId Id, DiskId Disk, LogIndex AddedAt), LogIndex> _matches = new();
         private readonly List<ulong> _ends = [];
         private KeptStatus _kept = KeptStatus.Default;
         private LogIndex _reached;
@@ -121,10 +122,9 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
 
         public void Hear(in RaftMessage reply, DiskId from)
         {
-            if (!_matches.TryFind(reply.From, out var known) || known.Disk != from || known.AddedAt != reply.AddedAt
-                || known.Match < reply.Index)
+            if (!_matches.TryFind((reply.From, from, reply.AddedAt), out LogIndex known) || known < reply.Index)
             {
-                _matches[reply.From] = (from, reply.AddedAt, reply.Index);
+                _matches[(reply.From, from, reply.AddedAt)] = reply.Index;
                 _hasNews = true;
             }
         }
@@ -147,8 +147,6 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
 
         // Ignores what a server acknowledged before it was removed and added again: that was about an earlier log.
         private LogIndex MatchOf(in ConfiguredServer member) =>
-            _matches.TryFind(member.Id, out var known) && known.Disk == member.Disk && known.AddedAt == member.AddedAt
-                ? known.Match
-                : LogIndex.Zero;
+            _matches.TryFind((member.Id, member.Disk, member.AddedAt), out LogIndex known) ? known : LogIndex.Zero;
     }
 }

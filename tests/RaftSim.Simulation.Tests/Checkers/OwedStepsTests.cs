@@ -96,6 +96,21 @@ public sealed class OwedStepsTests
             StringComparison.Ordinal);
     }
 
+    // Goal: a late reply from before a server was added again does not replace what the server has acknowledged since.
+    [Fact]
+    public void A_reply_of_an_earlier_membership_changes_nothing()
+    {
+        CommitsOwed checker = new(_ => _now);
+        checker.Observe(_server.Say(
+            term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2, 3, 4]), append: [Entry(1, 3)]));
+        Envelope reply = Message(RaftMessageKind.AppendReply, 1, term: 3, index: 1);
+        checker.Received(0, reply);
+        checker.Received(0, reply with { Message = ServerMessage.Of(reply.Message.Raft with { AddedAt = new(77) }) });
+        checker.Received(0, Message(RaftMessageKind.AppendReply, 2, term: 3, index: 1));
+        Pass(1);
+        Caught(checker, () => checker.Received(0, Message(RaftMessageKind.HeartbeatReply, 1, term: 3)));
+    }
+
     // Goal: no false alarm if the commit is in time. Entries of earlier terms, and replies from another disk, do not
     // count towards a majority.
     [Fact]

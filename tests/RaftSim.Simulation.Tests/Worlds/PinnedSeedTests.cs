@@ -61,4 +61,8 @@ public sealed class PinnedSeedTests
     [InlineData(707721967, 4)]
     public void A_seed_that_failed_once_succeeds(ulong seed, int? servers = null) =>
         SimWorld.Swarm(seed, servers, zones: 0).Run(Duration.Seconds(60)).RequireSuccess();
+
+    // Goal: no false alarm when a promotion completes a majority, and late replies of an earlier membership follow.
+    [Fact]
+    public void A_late_reply_makes_no_commit_due() => SimWorld.Swarm(1500001409).Run(Duration.Seconds(60)).RequireSuccess();
 }
