@@ -243,6 +243,7 @@ public sealed partial class RaftNode
         _ownDiskDeadline = MonoTime.Never;
         _mostWritten = LogIndex.Zero;
         _isLeaseForfeited = false;
+        _waitingBytes.Clear();
 
         // §3.6.2, §6.4: entries from earlier terms are committed together with the first entry of this term, so append
         // one immediately.

@@ -11,6 +11,7 @@ public sealed partial class RaftNode : IConsensus
 
     private readonly RaftOptions _options;
     private readonly Prng _prng;
+    private readonly WaitingBytes _waitingBytes = new();
     private readonly RaftLog _log = new();
     private readonly ConfigurationHistory _configurations = new();
     private readonly VoteTally _votes = new();
@@ -229,7 +230,8 @@ public sealed partial class RaftNode : IConsensus
 
         // Entries that wait for this server's own disk or state machine count, too, because they stay in memory.
         LogIndex settled = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
-        if (_log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax)
+        if (_log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
+            || _waitingBytes.IsFullAfter(settled))
         {
             return Refused(ProposeResult.Busy, _options.Self);
         }
@@ -238,6 +240,7 @@ public sealed partial class RaftNode : IConsensus
         for (int i = 0; i < batch.Length; i++)
         {
             AppendToLog(new LogEntry(_log.LastIndex.Next, _term, EntryKind.Command, batch[i].Payload));
+            _waitingBytes.Add(_log.LastIndex, batch[i].Payload.Length);
         }
 
         return new ProposeOutcome(ProposeResult.Accepted, first, _term, default);

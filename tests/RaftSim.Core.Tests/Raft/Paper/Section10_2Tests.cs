@@ -101,6 +101,24 @@ public sealed class Section10_2Tests
         Assert.True(leader.Propose(1).IsAccepted);
     }
 
+    // Goal: few but large commands are refused, too, once a GiB of them waits. Each one that is applied makes room for another.
+    [Fact]
+    public void Too_many_waiting_bytes_are_refused()
+    {
+        TestServer leader = Replicating();
+        Proposal[] large = [new(new byte[Limits.CommandBytesMax])];
+        Assert.True(leader.Node.Propose(large, leader.Now).IsAccepted);
+        leader.Pump();
+        int accepted = Enumerable.Range(0, 2_000).Count(_ => leader.Node.Propose(large, leader.Now).IsAccepted);
+        Assert.Equal(1_023, accepted);
+        Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
+
+        leader.Step(Lone.AppendReply(2, 2, 3));
+        leader.Flush();
+        Assert.True(leader.Node.Propose(large, leader.Now).IsAccepted);
+        Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
+    }
+
     // Goal: entries that are committed, but not applied yet, count towards that limit. Otherwise a slow state machine would fill
     // the memory.
     [Fact]
