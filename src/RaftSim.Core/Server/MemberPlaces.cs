@@ -20,14 +20,6 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     /// </summary>
     public bool IsAtOwnAddress { get; private set; } = true;
 
-    /// <summary>The address of this server in its latest configuration, if it runs at another one; otherwise none.</summary>
-    public ServerAddress ConfiguredAddress { get; private set; }
-
-    /// <summary>
-    /// The index of the entry that added this server, according to its latest configuration; 0 if it is not in it.
-    /// </summary>
-    public LogIndex OwnAddedAt { get; private set; }
-
     /// <summary>Whether any server counts from an address other than its configured one.</summary>
     public bool HasMoves => _moves.Count > 0;
 
@@ -47,9 +39,7 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         }
 
         bool isIn = configuration.TryFind(self, out ConfiguredServer own);
-        OwnAddedAt = own.AddedAt;
         IsAtOwnAddress = !isIn || own.Address.IsSameAs(options.Address);
-        ConfiguredAddress = IsAtOwnAddress ? default : own.Address;
     }
 
     /// <summary>Records another process that announces itself with this server's id and data folder.</summary>
@@ -71,7 +61,7 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     }
 
     /// <summary>
-    /// Handles the announcement of a configured server from another address than the configured one. Returns whether
+    /// Handles the announcement of a configured server from an address where it does not count yet. Returns whether
     /// the server counts from there.
     /// </summary>
     /// <param name="server">The server.</param>
@@ -94,6 +84,12 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         LogIndex? addedAt = member.Announcement?.AddedAt;
         bool isSame = addedAt == server.AddedAt || (settled is not null && settled.TryFind(server.Id, out ConfiguredServer before)
             && before.Disk == server.Disk && addedAt == before.AddedAt);
+
+        // Servers that had taken each other's addresses may have returned before there was a leader.
+        if (member.Address.IsSameAs(server.Address))
+        {
+            return isSame && IsListed(server.Address) && !IsVacated(server, now) && _moves.Remove(server.Id);
+        }
 
         // The server may know a later address of its own that this server does not know. It must then have left that one, too.
         ServerAddress later = addedAt > server.AddedAt ? member.Announcement!.ConfiguredAddress : default;

@@ -135,7 +135,7 @@ public sealed record Announcement
 
     /// <summary>
     /// The <see cref="ConfiguredServer.AddedAt"/> of the sender, according to the latest configuration in its own log;
-    /// 0 if it is not in that configuration.
+    /// 0 if it is not in that configuration. A removal counts only when the sender knows that it is committed.
     /// </summary>
     public LogIndex AddedAt { get; init; }
 
@@ -146,7 +146,7 @@ public sealed record Announcement
     public ServerAddress TwinAt { get; init; }
 
     /// <summary>
-    /// The address of the sender according to the latest configuration in its own log, if it runs at another one. Default: none.
+    /// The address of the sender in the entry of <see cref="AddedAt"/>, if it runs at another one. Default: none.
     /// </summary>
     public ServerAddress ConfiguredAddress { get; init; }
 

@@ -236,7 +236,9 @@ public sealed partial class ServerNode
     private void Announce(ServerAddress address, Announcement announcement) =>
         Send(default, default, address, Lane.Datagram, ServerMessage.Of(announcement));
 
-    private Announcement Describe(ServerAddress receiver) => new()
+    private Announcement Describe(ServerAddress receiver) => Describe(receiver, OwnEntry);
+
+    private Announcement Describe(ServerAddress receiver, in ConfiguredServer own) => new()
     {
         Name = _options.Name,
         Region = _options.Region,
@@ -246,8 +248,8 @@ public sealed partial class ServerNode
         IsEmpty = IsEmpty,
         PeerListHash = _first!.ListHash,
         Met = IsEmpty && receiver == _first.Writer ? _first.MetPeers : [],
-        AddedAt = _places!.OwnAddedAt,
-        ConfiguredAddress = _places.ConfiguredAddress,
+        AddedAt = own.AddedAt,
+        ConfiguredAddress = AddressLeft(own),
         Intent = Intent,
         CommandLevel = ClusterCommand.Level,
     };

@@ -13,6 +13,17 @@ public sealed partial class ServerNode
     // The leader at the address where it was last heard, whatever the configuration says.
     private Member? _leaderPlace;
 
+    // The entry by which other servers recognize this one at a new address; empty if there is none. Until its removal is known
+    // to be committed, they may still have the previous entry, and may need this server to elect a leader (§4.2.2).
+    private ConfiguredServer OwnEntry =>
+        _raft!.Configuration.TryFind(Id, out ConfiguredServer own) || _raft.SettledConfiguration.TryFind(Id, out own)
+            ? own
+            : default;
+
+    // The address in this server's entry if it runs at another one; otherwise none.
+    private ServerAddress AddressLeft(in ConfiguredServer own) =>
+        own.Id.IsNone || own.Address.IsSameAs(_options.Address) ? default : own.Address;
+
     // Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise none.
     private ServerAddress OtherSpellingOf(in Envelope envelope) =>
         _raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
@@ -80,6 +91,7 @@ public sealed partial class ServerNode
             return true;
         }
 
+        ServerAddress before = _places.AddressOf(server);
         Member member = _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)!;
         if (!_places.Announced(server, member, now, IsLongLeaderless(now), _raft.SettledConfiguration))
         {
@@ -87,7 +99,7 @@ public sealed partial class ServerNode
         }
 
         Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done, ReasonCode.NewAddress),
-            $"{Display(server.Id)} has moved from {server.Address} to {envelope.FromAddress}", server.Id);
+            $"{Display(server.Id)} has moved from {before} to {envelope.FromAddress}", server.Id);
         return true;
     }
 
@@ -138,7 +150,8 @@ public sealed partial class ServerNode
 
         // The process with the newer configuration entry knows better which of the two counts.
         Announcement announcement = (Announcement)envelope.Message.Body!;
-        MeetTwinAt(envelope.FromAddress, _places!.IsAtOwnAddress && announcement.AddedAt <= _places.OwnAddedAt, now);
+        ConfiguredServer own = OwnEntry;
+        MeetTwinAt(envelope.FromAddress, AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
         if (announcement.WantsAnswer)
         {
             Announce(envelope.FromAddress, wantsAnswer: false);

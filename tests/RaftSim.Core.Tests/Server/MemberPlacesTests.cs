@@ -59,6 +59,40 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(joined, Hear(2, "b2", _now, 1), _now, isLeaderless: true));
     }
 
+    // Goal: servers that swapped addresses count at their configured ones again after they have swapped back, but only when
+    // nothing has been heard from the addresses in between for the failure timeout.
+    [Fact]
+    public void A_server_that_moves_back_counts_at_its_configured_address()
+    {
+        MemberPlaces places = Places("a1 a2 a3");
+        Hear(3, "a2", _now, 1);
+        Assert.True(places.Announced(Server(2), Hear(2, "a3", _now, 1), _now, isLeaderless: true));
+
+        MonoTime soon = _now + Duration.Seconds(1);
+        Assert.False(places.Announced(Server(2), Hear(2, "a2", soon, 1), soon, isLeaderless: true));
+
+        MonoTime later = _now + Duration.Seconds(6);
+        Assert.True(places.Announced(Server(2), Hear(2, "a2", later, 1), later, isLeaderless: false));
+        Assert.True(places.IsAt(Server(2), new("a2")));
+        Assert.False(places.HasMoves);
+    }
+
+    // Goal: a process at the configured address does not take the place of a server that has moved if that address is not listed,
+    // or if its log is older. It may be a copy.
+    [Theory]
+    [InlineData("a1 a3 b3", 1)]
+    [InlineData("a1 a2 a3", 0)]
+    public void A_copy_at_the_configured_address_is_not_a_server_that_moved_back(string listed, int addedAt)
+    {
+        MemberPlaces places = Places(listed);
+        Hear(3, "a2", _now, 1);
+        Assert.True(places.Announced(Server(2), Hear(2, "a3", _now, 1), _now, isLeaderless: true));
+
+        MonoTime later = _now + Duration.Seconds(6);
+        Assert.False(places.Announced(Server(2), Hear(2, "a2", later, addedAt), later, isLeaderless: true));
+        Assert.True(places.IsAt(Server(2), new("a3")));
+    }
+
     // Goal: of two servers with the same identity, the one that counts continues to count while it sends messages.
     [Fact]
     public void Of_two_places_only_one_counts()

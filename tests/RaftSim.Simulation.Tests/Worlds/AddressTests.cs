@@ -131,6 +131,32 @@ public sealed class AddressTests
         bool KnowsOwnAddress(int server) => IsAtAddress(world, server, server);
     }
 
+    // Goal: a leader is elected if all servers move while only the former leader has stored its own removal. It refuses its vote
+    // to the shorter log, so the other server must accept it as a candidate at its new address.
+    [Fact]
+    public void Servers_that_move_while_the_leader_removes_itself_elect_a_leader()
+    {
+        SimWorld world = new(seed: 56, servers: 2);
+        int leader = world.AwaitLeader();
+        int next = world.Next(leader);
+        ServerId leaving = world.Status(leader).Self;
+        world.RunFor(Duration.Seconds(1));
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message.Raft is { Kind: RaftMessageKind.Append } ? Verdict.Drop : Verdict.Keep;
+        world.Request(leader, new RemoveServerRequest(leaving.Value, null));
+        world.Await(
+            () => !world.Status(leader).Configuration.TryFind(leaving, out _)
+                && world.Status(leader).DurableIndex == world.Status(leader).LastIndex,
+            "the removal on the leader's disk");
+
+        world.Readdress(leader, next);
+        world.RunFor(Duration.Seconds(1));
+        world.Network.Rule = null;
+        Assert.False(world.Status(leader).Configuration.TryFind(leaving, out _));
+        Assert.True(world.Status(next).Configuration.TryFind(leaving, out _));
+        world.Await(() => world.Leader == next && IsAtAddress(world, next, next), "the other server as the leader");
+    }
+
     // Goal: messages to an abandoned address reach no server until another one moves there.
     [Fact]
     public void What_is_sent_to_an_old_address_reaches_the_server_that_is_there_now()

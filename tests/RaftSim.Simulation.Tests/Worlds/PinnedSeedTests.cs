@@ -65,4 +65,9 @@ public sealed class PinnedSeedTests
     // Goal: no false alarm when a promotion completes a majority, and late replies of an earlier membership follow.
     [Fact]
     public void A_late_reply_makes_no_commit_due() => SimWorld.Swarm(1500001409).Run(Duration.Seconds(60)).RequireSuccess();
+
+    // Goal: a leader is elected after all servers have moved, although only the former leader has stored its own removal.
+    [Fact]
+    public void A_server_that_is_being_removed_may_move() =>
+        SimWorld.Swarm(1500078260).Run(Duration.Seconds(60)).RequireSuccess();
 }
