@@ -30,7 +30,6 @@ internal static class MemberProcess
         await using WebApplication port = StateMachineWebHost.Create(
             server, listen, builder => builder.Services.Configure<OperatorApiOptions>(api => Secure(api, tls)));
         await using WebApplication empty = StateMachineWebHost.Create(new EmptyServer(), "127.0.0.1:0");
-        await empty.StartAsync();
         await server.StartAsync();
         await port.StartAsync();
         while (await Console.In.ReadLineAsync() is { } question)
@@ -39,11 +38,22 @@ internal static class MemberProcess
             {
                 ["load", string callers, string seconds] =>
                     await LoadAsync(server, int.Parse(callers, CultureInfo.InvariantCulture), seconds),
-                ["empty"] => empty.Urls.First(),
+                ["empty"] => await AddressOfAsync(empty),
                 _ when server.Status.Role == RaftRole.Leader => "yes",
                 _ => "no",
             });
         }
+    }
+
+    // Starts a web server when it is first needed.
+    private static async Task<string> AddressOfAsync(WebApplication web)
+    {
+        if (!web.Lifetime.ApplicationStarted.IsCancellationRequested)
+        {
+            await web.StartAsync();
+        }
+
+        return web.Urls.First();
     }
 
     private static void Secure(OperatorApiOptions api, TlsCertificates? certificates)
