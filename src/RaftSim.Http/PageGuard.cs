@@ -70,7 +70,7 @@ internal sealed class PageGuard
         headers.Origin.Count > 0
         || headers.Referer.Count > 0
         || headers.ContainsKey(FetchSite)
-        || headers.AcceptLanguage.Any(static languages => languages is not "*")
+        || (headers.AcceptLanguage.Count > 0 && headers.AcceptLanguage.Any(static languages => languages is not "*"))
         || headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
 
     private static bool IsSameOrigin(HttpRequest request, string origin)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -15,6 +16,9 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
 {
     // A request takes seconds if there is no leader. Later callers do not wait for its end, but only this long.
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
+
+    // Limits the delay between two rounds on a busy machine.
+    private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
 
     private readonly Lock _gate = new();
     private Round? _next;
@@ -85,8 +89,16 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
             await ((Task)asked).WaitAsync(_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(asked);
 
-            // Requests that have already arrived are handled first, so that they join the next round.
-            await Task.Yield();
+            // Requests that have already arrived are handled first, so that they join the next round. If callers are waiting,
+            // so is other work of the thread pool, such as replies: fewer and larger rounds cost the majority less.
+            long since = Stopwatch.GetTimestamp();
+            do
+            {
+                await Task.Yield();
+            }
+            while (Volatile.Read(ref _next) is not null && ThreadPool.PendingWorkItemCount > 0
+                && Stopwatch.GetElapsedTime(since) < _gathering);
+
             lock (_gate)
             {
                 round = _next;

@@ -48,8 +48,18 @@ internal sealed class GoQuery
     /// Returns the first value of a name. It is empty if the name has no value, and <see langword="null"/> if the name
     /// is absent.
     /// </summary>
-    public string? First(string name) =>
-        _pairs.Find(pair => string.Equals(pair.Key, name, StringComparison.Ordinal)).Value;
+    public string? First(string name)
+    {
+        foreach ((string key, string value) in _pairs)
+        {
+            if (string.Equals(key, name, StringComparison.Ordinal))
+            {
+                return value;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Returns all values of a name in their order. A name without a value counts as an empty value.</summary>
     public IReadOnlyList<string> All(string name) =>

@@ -54,6 +54,37 @@ public sealed class SharedReadTests
         Assert.Equal("one", await TextOf(first));
     }
 
+    // Goal: callers gather while the thread pool has other work, but a pool that is never idle does not hold them up for good.
+    [Fact]
+    public async Task Busy_thread_pool_does_not_hold_up_later_callers()
+    {
+        Task<Answer> first = ReadAsync();
+        Question one = await _server.NextAsync();
+        Task<Answer> second = ReadAsync();
+        using CancellationTokenSource done = new();
+        Task busy = Task.WhenAll(Enumerable.Range(0, 256).Select(_ => Task.Run(KeepBusyAsync, CancellationToken.None)));
+        try
+        {
+            one.Reply("one");
+            (await _server.NextAsync()).Reply("two");
+        }
+        finally
+        {
+            await done.CancelAsync();
+            await busy;
+        }
+
+        Assert.Equal(["one", "two"], [await TextOf(first), await TextOf(second)]);
+
+        async Task KeepBusyAsync()
+        {
+            while (!done.IsCancellationRequested)
+            {
+                await Task.Yield();
+            }
+        }
+    }
+
     // Goal: a caller that disconnects affects no other caller. When all callers of a request are gone, it is cancelled.
     [Fact]
     public async Task Request_is_cancelled_only_when_all_of_its_callers_are_gone()
