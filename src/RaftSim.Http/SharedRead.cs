@@ -89,8 +89,8 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
             await ((Task)asked).WaitAsync(_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(asked);
 
-            // Requests that have already arrived are handled first, so that they join the next round. If callers are waiting,
-            // so is other work of the thread pool, such as replies: fewer and larger rounds cost the majority less.
+            // Requests that have already arrived are handled first, so that they join the next round. While callers wait,
+            // other work of the thread pool goes first, too, because fewer and larger rounds cost the servers less.
             long since = Stopwatch.GetTimestamp();
             do
             {

@@ -57,7 +57,7 @@ public sealed record RaftOptions
 
     /// <summary>
     /// Maximum number of entries that wait to be committed; beyond it, proposals are refused. Positive; default 65,536.
-    /// They are also refused while the waiting entries have 1 GiB.
+    /// They are also refused while the waiting entries total 1 GiB or more.
     /// </summary>
     [Description("Most entries that wait to be committed before new ones are refused")]
     public int UncommittedEntriesMax { get; init; } = 65_536;

@@ -2,6 +2,7 @@ using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -66,7 +67,7 @@ public sealed class SharedReadTests
         try
         {
             one.Reply("one");
-            (await _server.NextAsync()).Reply("two");
+            (await _server.NextAsync().AsTask().WaitAsync(Quick.SafetyNet)).Reply("two");
         }
         finally
         {
