@@ -38,20 +38,23 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
             }
         }
 
-        bool isIn = configuration.TryFind(self, out ConfiguredServer own);
-        IsAtOwnAddress = !isIn || own.Address.IsSameAs(options.Address);
+        IsAtOwnAddress = !configuration.TryFind(self, out ConfiguredServer own) || AddressLeft(own).IsNone;
     }
+
+    /// <summary>Returns the address in this server's entry if it runs at another one; otherwise none.</summary>
+    public ServerAddress AddressLeft(in ConfiguredServer own) =>
+        own.Id.IsNone || own.Address.IsSameAs(options.Address) ? default : own.Address;
 
     /// <summary>Records another process that announces itself with this server's id and data folder.</summary>
     public void MeetTwin(Member twin) => Twin = twin;
 
     /// <summary>
-    /// Whether this server may take part in elections at its current address. If that is not the configured one, the
-    /// server must have moved.
+    /// Whether this server may take part in elections at its current address. If its entry in the configuration,
+    /// <paramref name="own"/>, has another one, the server must have moved.
     /// </summary>
-    public bool MayCampaign(MonoTime now, bool isLeaderless)
+    public bool MayCampaign(in ConfiguredServer own, MonoTime now, bool isLeaderless)
     {
-        if (IsAtOwnAddress || !_configuration.TryFind(self, out ConfiguredServer own))
+        if (AddressLeft(own).IsNone)
         {
             return true;
         }
@@ -79,22 +82,30 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
             return known.Member == member;
         }
 
-        // A server with the same configuration entry in its log is the one that was at the old address. Without that
-        // entry it may be an older copy.
-        LogIndex? addedAt = member.Announcement?.AddedAt;
-        bool isSame = addedAt == server.AddedAt || (settled is not null && settled.TryFind(server.Id, out ConfiguredServer before)
-            && before.Disk == server.Disk && addedAt == before.AddedAt);
-
-        // Servers that had taken each other's addresses may have returned before there was a leader.
-        if (member.Address.IsSameAs(server.Address))
+        // A server whose log has the settled entry for it, or a newer one, is the one that was at the old address. Otherwise it
+        // may be an older copy.
+        LogIndex oldest = settled is not null && settled.TryFind(server.Id, out ConfiguredServer before)
+            && before.Disk == server.Disk ? before.AddedAt : server.AddedAt;
+        if (member.Announcement is not { } announcement || announcement.AddedAt < oldest || !IsListed(member.Address))
         {
-            return isSame && IsListed(server.Address) && !IsVacated(server, now) && _moves.Remove(server.Id);
+            return false;
         }
 
-        // The server may know a later address of its own that this server does not know. It must then have left that one, too.
-        ServerAddress later = addedAt > server.AddedAt ? member.Announcement!.ConfiguredAddress : default;
-        if ((!isSame && later.IsNone) || !IsListed(member.Address) || !MayMove(now, isLeaderless) || !HasLeft(server, member, now)
-            || !(later.IsNone || HasLeft(server with { Address = later }, member, now)))
+        // The server may know an address of its own that this server does not know. It must then have left that one, too.
+        bool isKnown = announcement.AddedAt == server.AddedAt || announcement.AddedAt == oldest;
+        ServerAddress later = isKnown ? default : announcement.ConfiguredAddress;
+        if (!later.IsNone && !HasLeft(server with { Address = later }, member, now))
+        {
+            return false;
+        }
+
+        // Servers that had taken each other's addresses may have returned before the configuration had the new ones.
+        if (member.Address.IsSameAs(server.Address))
+        {
+            return _moves.Remove(server.Id);
+        }
+
+        if (!MayMove(now, isLeaderless) || !HasLeft(server, member, now))
         {
             return false;
         }

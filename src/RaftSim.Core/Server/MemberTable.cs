@@ -11,7 +11,6 @@ public sealed class Member
     internal Member(ServerId id, DiskId disk, ServerAddress address, MonoTime now)
     {
         Id = id;
-        MetAt = now;
         SteadySince = now;
         HeardAt = now;
         Disk = disk;
@@ -26,9 +25,6 @@ public sealed class Member
 
     /// <summary>The address that it sends from.</summary>
     public ServerAddress Address { get; }
-
-    /// <summary>When its first message arrived.</summary>
-    internal MonoTime MetAt { get; }
 
     /// <summary>The time since which it has never been silent for longer than <see cref="MemberTable.SilenceMax"/>.</summary>
     internal MonoTime SteadySince { get; set; }

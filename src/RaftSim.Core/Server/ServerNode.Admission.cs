@@ -178,10 +178,10 @@ public sealed partial class ServerNode
             new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
     }
 
-    // Whether the configured server has answered since the other process with its data folder was first heard from.
+    // Whether the configured server has answered while the other process with its data folder was heard from, too.
     private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
         _members.Find(server.Id, server.Disk, place)?.AnsweredAt
-            > _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)?.MetAt;
+            > _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)?.SteadySince;
 
     // A change that is refused, for example because another one is pending, is tried again with the next announcement.
     private bool TryChange(

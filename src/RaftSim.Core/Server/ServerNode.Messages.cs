@@ -153,10 +153,12 @@ public sealed partial class ServerNode
     private bool SendRaft(in RaftMessage message)
     {
         Lane lane = message.Kind == RaftMessageKind.Append ? Lane.Bulk : Lane.Control;
-        if (message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote && !_places!.IsAtOwnAddress)
+        if (message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote)
         {
             // Only a candidate at its configured address can refer to the entry that added it.
-            return SendTo(message.To, lane, ServerMessage.Of(message with { AddedAt = LogIndex.Zero }));
+            ConfiguredServer own = OwnEntry;
+            LogIndex addedAt = _places!.AddressLeft(own).IsNone ? own.AddedAt : LogIndex.Zero;
+            return SendTo(message.To, lane, ServerMessage.Of(message with { AddedAt = addedAt }));
         }
 
         if (!message.Disk.IsNone && _members.Find(message.To, message.Disk) is { } asker)
@@ -202,9 +204,9 @@ public sealed partial class ServerNode
         }
 
         // If this server is a copy, the original answers there.
-        if (!_places!.IsAtOwnAddress && status.Configuration.TryFind(Id, out ConfiguredServer own))
+        if (_places!.AddressLeft(OwnEntry) is { IsNone: false } configured)
         {
-            Announce(own.Address, wantsAnswer: true);
+            Announce(configured, wantsAnswer: true);
         }
 
         bool wantsAnswer = IsEmpty || !_hasAnnounced || _asksToJoin || IsLongLeaderless(now);
@@ -249,7 +251,7 @@ public sealed partial class ServerNode
         PeerListHash = _first!.ListHash,
         Met = IsEmpty && receiver == _first.Writer ? _first.MetPeers : [],
         AddedAt = own.AddedAt,
-        ConfiguredAddress = AddressLeft(own),
+        ConfiguredAddress = _places!.AddressLeft(own),
         Intent = Intent,
         CommandLevel = ClusterCommand.Level,
     };

@@ -20,10 +20,6 @@ public sealed partial class ServerNode
             ? own
             : default;
 
-    // The address in this server's entry if it runs at another one; otherwise none.
-    private ServerAddress AddressLeft(in ConfiguredServer own) =>
-        own.Id.IsNone || own.Address.IsSameAs(_options.Address) ? default : own.Address;
-
     // Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise none.
     private ServerAddress OtherSpellingOf(in Envelope envelope) =>
         _raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
@@ -70,7 +66,7 @@ public sealed partial class ServerNode
         JudgeOwnPlace(now);
     }
 
-    private void JudgeOwnPlace(MonoTime now) => _raft!.IsDisplaced = !_places!.MayCampaign(now, IsLongLeaderless(now));
+    private void JudgeOwnPlace(MonoTime now) => _raft!.IsDisplaced = !_places!.MayCampaign(OwnEntry, now, IsLongLeaderless(now));
 
     private bool IsLongLeaderless(MonoTime now)
     {
@@ -151,7 +147,7 @@ public sealed partial class ServerNode
         // The process with the newer configuration entry knows better which of the two counts.
         Announcement announcement = (Announcement)envelope.Message.Body!;
         ConfiguredServer own = OwnEntry;
-        MeetTwinAt(envelope.FromAddress, AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
+        MeetTwinAt(envelope.FromAddress, _places!.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
         if (announcement.WantsAnswer)
         {
             Announce(envelope.FromAddress, wantsAnswer: false);

@@ -60,9 +60,11 @@ public sealed class MemberPlacesTests
     }
 
     // Goal: servers that swapped addresses count at their configured ones again after they have swapped back, but only when
-    // nothing has been heard from the addresses in between for the failure timeout.
-    [Fact]
-    public void A_server_that_moves_back_counts_at_its_configured_address()
+    // nothing has been heard from the addresses in between for the failure timeout. They may have stored an entry with those.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(7)]
+    public void A_server_that_moves_back_counts_at_its_configured_address(int addedAt)
     {
         MemberPlaces places = Places("a1 a2 a3");
         Hear(3, "a2", _now, 1);
@@ -72,7 +74,10 @@ public sealed class MemberPlacesTests
         Assert.False(places.Announced(Server(2), Hear(2, "a2", soon, 1), soon, isLeaderless: true));
 
         MonoTime later = _now + Duration.Seconds(6);
-        Assert.True(places.Announced(Server(2), Hear(2, "a2", later, 1), later, isLeaderless: false));
+        Hear(3, "a3", later, addedAt);
+        Member back = Hear(2, "a2", later, addedAt);
+        back.Announcement = back.Announcement! with { ConfiguredAddress = addedAt == 1 ? default : new("a3") };
+        Assert.True(places.Announced(Server(2), back, later, isLeaderless: false));
         Assert.True(places.IsAt(Server(2), new("a2")));
         Assert.False(places.HasMoves);
     }
@@ -143,9 +148,22 @@ public sealed class MemberPlacesTests
     {
         MemberPlaces places = Places(listed);
         Member moved = Hear(2, "b2", _now, 7);
-        Assert.False(places.Announced(Server(2), moved, _now, isLeaderless: true));
         moved.Announcement = moved.Announcement! with { ConfiguredAddress = new("c2") };
         Assert.Equal(counts, places.Announced(Server(2), moved, _now, isLeaderless: true));
+    }
+
+    // Goal: a server counts if its entry is newer than the settled one, even if this server has another or no such entry.
+    [Theory]
+    [InlineData(1, 7, true)]
+    [InlineData(9, 7, true)]
+    [InlineData(9, 4, false)]
+    public void A_server_may_know_an_entry_that_was_never_committed(ulong latestAt, int addedAt, bool counts)
+    {
+        MemberPlaces places = Places("a1 b2 a3");
+        Configuration settled = new([Server(1), Server(2) with { AddedAt = new(Math.Min(latestAt, 5)) }, Server(3)]);
+        ConfiguredServer latest = Server(2) with { AddedAt = new(latestAt) };
+        places.Follow(new([Server(1), latest, Server(3)]));
+        Assert.Equal(counts, places.Announced(latest, Hear(2, "b2", _now, addedAt), _now, isLeaderless: true, settled));
     }
 
     // Goal: while the latest configuration may not be committed, a server that knows only the previous one also counts.
@@ -166,15 +184,15 @@ public sealed class MemberPlacesTests
     [Fact]
     public void A_copy_does_not_campaign()
     {
-        Assert.True(Places("a1 a2 a3").MayCampaign(_now, isLeaderless: true));
-        Assert.False(Places("b1 a1 a2 a3", at: "b1").MayCampaign(_now, isLeaderless: true));
-        Assert.False(Places("b1 a2 a3", at: "b1").MayCampaign(_now, isLeaderless: false));
+        Assert.True(Places("a1 a2 a3").MayCampaign(Server(1), _now, isLeaderless: true));
+        Assert.False(Places("b1 a1 a2 a3", at: "b1").MayCampaign(Server(1), _now, isLeaderless: true));
+        Assert.False(Places("b1 a2 a3", at: "b1").MayCampaign(Server(1), _now, isLeaderless: false));
 
         MemberPlaces moved = Places("b1 b2 b3", at: "b1");
-        Assert.True(moved.MayCampaign(_now, isLeaderless: false));
+        Assert.True(moved.MayCampaign(Server(1), _now, isLeaderless: false));
         moved.MeetTwin(Hear(1, "a1", _now, 1));
-        Assert.False(moved.MayCampaign(_now, isLeaderless: true));
-        Assert.True(moved.MayCampaign(_now + Duration.Seconds(6), isLeaderless: false));
+        Assert.False(moved.MayCampaign(Server(1), _now, isLeaderless: true));
+        Assert.True(moved.MayCampaign(Server(1), _now + Duration.Seconds(6), isLeaderless: false));
     }
 
     // Goal: a new leader corrects all addresses in one change. So it waits for the servers that may have moved, but not

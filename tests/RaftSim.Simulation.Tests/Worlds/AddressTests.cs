@@ -141,13 +141,7 @@ public sealed class AddressTests
         int next = world.Next(leader);
         ServerId leaving = world.Status(leader).Self;
         world.RunFor(Duration.Seconds(1));
-        world.Network.Rule = (_, _, envelope) =>
-            envelope.Message.Raft is { Kind: RaftMessageKind.Append } ? Verdict.Drop : Verdict.Keep;
-        world.Request(leader, new RemoveServerRequest(leaving.Value, null));
-        world.Await(
-            () => !world.Status(leader).Configuration.TryFind(leaving, out _)
-                && world.Status(leader).DurableIndex == world.Status(leader).LastIndex,
-            "the removal on the leader's disk");
+        world.StoreOwnRemovalAlone(leader);
 
         world.Readdress(leader, next);
         world.RunFor(Duration.Seconds(1));
@@ -155,6 +149,60 @@ public sealed class AddressTests
         Assert.False(world.Status(leader).Configuration.TryFind(leaving, out _));
         Assert.True(world.Status(next).Configuration.TryFind(leaving, out _));
         world.Await(() => world.Leader == next && IsAtAddress(world, next, next), "the other server as the leader");
+    }
+
+    // Goal: a server that has stored its own removal gets the vote of one that has missed its move to a new address.
+    [Fact]
+    public void A_server_that_missed_a_move_votes_for_the_leader_that_removes_itself()
+    {
+        SimWorld world = new(seed: 57, servers: 4, new SimOptions
+        {
+            Configure = (_, options) => options with
+            {
+                InitialAutopilot = AutopilotConfig.Default with { CleanupDeadServers = false },
+            },
+        });
+        world.AwaitLeader();
+        world.RunFor(Duration.Seconds(1));
+        world.Kill(3);
+        world.Readdress(0, 1, 2);
+        int leader = world.AwaitLeader();
+        world.Await(() => Enumerable.Range(0, 3).All(server => IsAtAddress(world, server, server)), "the new addresses");
+        world.RunFor(Duration.Seconds(1));
+        world.StoreOwnRemovalAlone(leader);
+
+        world.Kill((leader + 1) % 3);
+        world.Kill(leader);
+        world.Network.Rule = null;
+        world.Restart(leader);
+        world.Restart(3);
+        world.AwaitLeaderOtherThan(leader);
+    }
+
+    // Goal: a server that quickly returns to an earlier address is not reported as a copy of itself.
+    [Fact]
+    public void A_server_that_returns_to_an_earlier_address_is_no_copy()
+    {
+        SimWorld world = new(seed: 58);
+        int leader = world.AwaitLeader();
+        int mover = world.Next(leader);
+        ServerAddress first = world.AddressOf(mover);
+        world.RunFor(Duration.Seconds(1));
+        world.Readdress(mover);
+        world.Await(() => IsAtAddress(world, mover, mover), "the server at its new address");
+        world.RunFor(Duration.Seconds(1));
+        bool isReported = false;
+        world.Network.Rule = (_, _, envelope) =>
+        {
+            isReported |= envelope.Message.Body is Announcement { TwinAt.IsNone: false };
+            return Verdict.Keep;
+        };
+
+        world.Kill(mover);
+        world.Move([mover], [first]);
+        world.Restart(mover);
+        world.Await(() => IsAtAddress(world, leader, mover), "the server at its first address");
+        Assert.False(isReported);
     }
 
     // Goal: messages to an abandoned address reach no server until another one moves there.

@@ -62,6 +62,20 @@ public sealed class CopyTests
         world.AwaitLeader();
     }
 
+    // Goal: a server that has stored its own removal may still campaign, but its copy may not.
+    [Fact]
+    public void A_copy_of_a_server_that_is_being_removed_does_not_campaign()
+    {
+        SimWorld world = new(seed: 66, servers: 2);
+        int original = world.AwaitLeader();
+        world.RunFor(Duration.Seconds(1));
+        world.StoreOwnRemovalAlone(original);
+        int copy = world.CopyDisk(original);
+        world.Kill(world.Next(original));
+        world.Await(() => world.Status(original).Role == RaftRole.PreCandidate, "the original as a candidate");
+        Assert.False(world.RunUntil(() => world.Status(copy).Role == RaftRole.PreCandidate, Duration.Seconds(20)));
+    }
+
     // Goal: a report from one process never counts for another one that is added under the same id, because only
     // members are asked for reports.
     [Fact]

@@ -32,6 +32,19 @@ internal static class Script
         return world.Leader!.Value;
     }
 
+    /// <summary>Lets a leader store its own removal. No entry reaches another server until the network's rule is reset.</summary>
+    public static void StoreOwnRemovalAlone(this SimWorld world, int leader)
+    {
+        ServerId id = world.Status(leader).Self;
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message.Raft is { Kind: RaftMessageKind.Append } ? Verdict.Drop : Verdict.Keep;
+        world.Request(leader, new RemoveServerRequest(id.Value, null));
+        world.Await(
+            () => !world.Status(leader).Configuration.TryFind(id, out _)
+                && world.Status(leader).DurableIndex == world.Status(leader).LastIndex,
+            "the removal on the leader's disk");
+    }
+
     /// <summary>Returns a different server than the given one.</summary>
     public static int Next(this SimWorld world, int server) => (server + 1) % world.ServerCount;
 
