@@ -10,6 +10,14 @@ public sealed class AddressTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
 
+    private static SimOptions KeepingDeadServers => new()
+    {
+        Configure = (_, options) => options with
+        {
+            InitialAutopilot = AutopilotConfig.Default with { CleanupDeadServers = false },
+        },
+    };
+
     // Goal: a server that moves gets a list with all current addresses. The others keep their old lists until they are updated.
     [Fact]
     public void Only_a_server_that_moves_has_the_new_list()
@@ -75,13 +83,7 @@ public sealed class AddressTests
     [Fact]
     public void A_server_that_stays_away_does_not_keep_the_others_from_their_new_addresses()
     {
-        SimWorld world = new(seed: 54, servers: 5, new SimOptions
-        {
-            Configure = (_, options) => options with
-            {
-                InitialAutopilot = AutopilotConfig.Default with { CleanupDeadServers = false },
-            },
-        });
+        SimWorld world = new(seed: 54, servers: 5, KeepingDeadServers);
         world.AwaitLeader();
         int[] all = [0, 1, 2, 3, 4];
         ServerId absent = world.Status(4).Self;
@@ -155,13 +157,7 @@ public sealed class AddressTests
     [Fact]
     public void A_server_that_missed_a_move_votes_for_the_leader_that_removes_itself()
     {
-        SimWorld world = new(seed: 57, servers: 4, new SimOptions
-        {
-            Configure = (_, options) => options with
-            {
-                InitialAutopilot = AutopilotConfig.Default with { CleanupDeadServers = false },
-            },
-        });
+        SimWorld world = new(seed: 57, servers: 4, KeepingDeadServers);
         world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
         world.Kill(3);
