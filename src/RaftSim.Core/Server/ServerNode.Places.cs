@@ -13,8 +13,8 @@ public sealed partial class ServerNode
     // The leader at the address where it was last heard, whatever the configuration says.
     private Member? _leaderPlace;
 
-    // The entry by which other servers recognize this one at a new address; empty if there is none. Until its removal is known
-    // to be committed, they may still have the previous entry, and may need this server to elect a leader (§4.2.2).
+    // This server's entry in the configuration, or the default value if it has no entry. A removed server keeps its previous
+    // entry until it knows that the removal is committed, because the others may need it to elect a leader (§4.2.2).
     private ConfiguredServer OwnEntry =>
         _raft!.Configuration.TryFind(Id, out ConfiguredServer own) || _raft.SettledConfiguration.TryFind(Id, out own)
             ? own
