@@ -33,13 +33,24 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         }
 
         Promise promise = _promises[server];
-        ref readonly RaftMessage message = ref envelope.Message.Raft;
-        if (!promise.IsLive || (!envelope.ToDisk.IsNone && envelope.ToDisk != promise.Disk))
+        if (promise.IsLive)
+        {
+            Take(promise, envelope, clock(server));
+        }
+        else
+        {
+            promise.Early.Add(envelope);
+        }
+    }
+
+    private static void Take(Promise promise, in Envelope envelope, MonoTime at)
+    {
+        if (!envelope.ToDisk.IsNone && envelope.ToDisk != promise.Disk)
         {
             return;
         }
 
-        MonoTime at = clock(server);
+        ref readonly RaftMessage message = ref envelope.Message.Raft;
         promise.Settle(at);
         switch (message.Kind)
         {
@@ -76,6 +87,12 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         else
         {
             promise.Start(observation, at);
+            foreach (Envelope envelope in promise.Early)
+            {
+                Take(promise, envelope, at);
+            }
+
+            promise.Early.Clear();
         }
 
         promise.Stand(observation.Now);
@@ -120,6 +137,9 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
 
         public DiskId Disk { get; private set; }
 
+        /// <summary>The messages that arrived before the start was complete. The first step may handle them.</summary>
+        public List<Envelope> Early { get; } = [];
+
         /// <summary>When the server last heard a leader in a completed step; null if it has made no promise.</summary>
         public MonoTime? Since { get; private set; }
 
@@ -133,7 +153,11 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             _allowed.Clear();
         }
 
-        public void Stop() => IsLive = false;
+        public void Stop()
+        {
+            IsLive = false;
+            Early.Clear();
+        }
 
         public void Stand(in RaftStatus status) => (_term, _follows) = (status.Term, status.Leader);
 

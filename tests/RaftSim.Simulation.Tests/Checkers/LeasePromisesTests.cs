@@ -94,6 +94,34 @@ public sealed class LeasePromisesTests
         Say(term: 8, vote: "id0", leader: "");
     }
 
+    // Goal: the exceptions also hold for messages that waited for the start of the server, and are handled in its first step.
+    [Fact]
+    public void A_leader_may_end_the_promise_in_the_first_step()
+    {
+        Hear(RaftMessageKind.Heartbeat);
+        Ask(RaftMessageKind.PreVote, 4, "id1");
+        Say(term: 3, vote: "", leader: "");
+        Pass(30);
+        Say(term: 4, vote: "id2", leader: "");
+    }
+
+    // Goal: a request in the first step ends no promise if its sender is not the leader, or if it was sent to an earlier process.
+    [Fact]
+    public void Other_early_requests_end_no_promise()
+    {
+        Hear(RaftMessageKind.Heartbeat);
+        Ask(RaftMessageKind.PreVote, 4, "id1");
+        _checker.Stopped(0);
+        Hear(RaftMessageKind.Heartbeat);
+        Ask(RaftMessageKind.PreVote, 4, "id2");
+        Say(term: 3, vote: "", leader: "");
+        Pass(30);
+        Assert.Contains(
+            "but started 30ms ago",
+            Caught(_checker, () => Say(term: 4, vote: "id2", leader: "")),
+            StringComparison.Ordinal);
+    }
+
     // Goal: a message that the server refused makes no promise. Nor does one that it handled in the same step as the
     // vote, because their order is unknown.
     [Fact]
