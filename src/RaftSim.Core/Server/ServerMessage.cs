@@ -125,7 +125,7 @@ public sealed record Announcement
 
     /// <summary>
     /// The servers that the sender has met at the listed addresses, including itself, ordered by address. Only a server
-    /// without a log sends them, and only to the server that writes the first configuration
+    /// without a log and without a leader sends them, and only to the server that writes the first configuration
     /// (<see cref="FirstCluster.Writer"/>). Empty for all others, because they do not need the list.
     /// </summary>
     public IReadOnlyList<PeerIdentity> Met { get; init; } = [];

@@ -249,7 +249,7 @@ public sealed partial class ServerNode
         Meta = _options.Meta,
         IsEmpty = IsEmpty,
         PeerListHash = _first!.ListHash,
-        Met = IsEmpty && receiver == _first.Writer ? _first.MetPeers : [],
+        Met = AgreesToForm && receiver == _first.Writer ? _first.MetPeers : [],
         AddedAt = own.AddedAt,
         ConfiguredAddress = _places!.AddressLeft(own),
         Intent = Intent,

@@ -54,6 +54,9 @@ public sealed partial class ServerNode
 
     private bool IsEmpty => _raft!.LastIndex == LogIndex.Zero;
 
+    // A server that follows a leader belongs to a running cluster, even if no entry has reached it yet.
+    private bool AgreesToForm => IsEmpty && _raft!.Leader.IsNone;
+
     // Everything is written as one batch, so cluster id, term and first configuration are stored together or not at all.
     private void TryForm(MonoTime now)
     {

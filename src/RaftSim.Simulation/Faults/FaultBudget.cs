@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -27,7 +28,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     public void Removing(SimRequest request) => _removals.Add(request);
 
     /// <summary>Returns whether the disk of a server may be lost, now or at its next crash.</summary>
-    public bool MayLose(int server) => Allows([server], PendingRemovals());
+    public bool MayLose(int server) => Allows([server], PendingRemovals()) && !HasLastLogOfList(server);
 
     /// <summary>Returns whether one more server may be removed now.</summary>
     public bool MayRemove() => Allows([], PendingRemovals() + 1);
@@ -61,6 +62,24 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
 
         return true;
     }
+
+    // Servers that list only each other form a new cluster when all of them are empty. They cannot know of the servers that
+    // joined later. An address at which no server runs prevents that, as a log does.
+    private bool HasLastLogOfList(int server)
+    {
+        ServerOptions options = world.Servers[server].Options;
+        if (options.WaitToJoin || options.Join.Count > 0)
+        {
+            return false;
+        }
+
+        SimServer[] servers = world.Servers.ToArray();
+        return options.Peers.All(peer => Array.Exists(servers, listed =>
+            listed.Options.Address == peer.Address && (listed.Number == server || !KeepsLog(listed))));
+    }
+
+    private static bool KeepsLog(SimServer server) =>
+        server is { Doom: PendingDiskLoss.None, DiskId.IsNone: false } && server.Status.DurableIndex > LogIndex.Zero;
 
     private bool Allows(ReadOnlySpan<int> losing, int removals)
     {
@@ -179,7 +198,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
         int pending = 0;
         foreach (SimRequest removal in _removals)
         {
-            bool isOpen = removal.Reply is null or Server.ErrorReply { Kind: Server.ServerErrorKind.OutcomeUnknown };
+            bool isOpen = removal.Reply is null or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
             pending += isOpen && removal.AskedAt + _removalDoubt > world.Now ? 1 : 0;
         }
 

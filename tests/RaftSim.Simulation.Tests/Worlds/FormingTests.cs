@@ -1,3 +1,7 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Faults;
+
 namespace RaftSim.Simulation.Tests.Worlds;
 
 /// <summary>Tests how the first cluster forms: docs/decisions/0002-forming-a-cluster.md.</summary>
@@ -47,5 +51,54 @@ public sealed class FormingTests
     {
         SimWorld world = new(seed, 7, new SimOptions { Network = new LinkOptions { DropPerMille = 300 } });
         Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(60)));
+    }
+
+    // Goal: a server that follows a leader helps to form no second cluster, even if no entry has reached it yet.
+    [Fact]
+    public void Followers_without_a_log_form_no_second_cluster()
+    {
+        SimWorld world = WorldWithEmptyFollowers();
+        world.Wipe(0);
+        world.Restart(0);
+        world.RunFor(Duration.Seconds(10));
+        Assert.True(world.Node(0).Cluster.IsNone);
+
+        world.Network.Rule = null;
+        world.Await(() => world.Voters() == "0 1 2 3 4 5 6", "votes for all again");
+    }
+
+    // Goal: faults leave a log on one server of each list. Otherwise these servers could not tell their start from the first one.
+    [Fact]
+    public void Faults_do_not_empty_all_servers_of_a_list()
+    {
+        FaultBudget budget = new(WorldWithEmptyFollowers(), isReckless: true);
+        Assert.True(budget.MayLose(4));
+        Assert.False(budget.MayLose(0));
+    }
+
+    // Servers 0 to 2 list only each other. Four more have joined them, and one of those leads. Servers 1 and 2 have new disks,
+    // and no entry reaches them until the network's rule is reset.
+    private static SimWorld WorldWithEmptyFollowers()
+    {
+        SimWorld world = new(seed: 4, servers: 7, new SimOptions { Newcomers = 4, NewcomersJoin = true });
+        int first = world.AwaitLeader();
+        world.Admit();
+        world.Await(() => world.Voters() == "0 1 2 3 4 5 6", "votes for all");
+        world.Request(first, new TransferLeadershipRequest(world.Status(3).Self.Value, null));
+        Assert.Equal(3, world.AwaitLeaderOtherThan(first));
+        world.Network.Rule = (_, to, envelope) =>
+            to is 1 or 2 && envelope.Message.Raft.Kind is RaftMessageKind.Append or RaftMessageKind.Snapshot
+                ? Verdict.Drop
+                : Verdict.Keep;
+        for (int server = 1; server <= 2; server++)
+        {
+            world.Wipe(server);
+            world.Restart(server);
+        }
+
+        world.RunFor(Duration.Seconds(20));
+        Assert.All([1, 2], server => Assert.Equal(
+            (LogIndex.Zero, world.Status(3).Self), (world.Status(server).LastIndex, world.Status(server).Leader)));
+        return world;
     }
 }

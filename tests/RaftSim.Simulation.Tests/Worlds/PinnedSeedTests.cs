@@ -70,4 +70,13 @@ public sealed class PinnedSeedTests
     [Fact]
     public void A_server_that_is_being_removed_may_move() =>
         SimWorld.Swarm(1500078260).Run(Duration.Seconds(60)).RequireSuccess();
+
+    // Goal: no false alarm when a leader's heartbeat and its request for votes reach a server in its first step.
+    [Fact]
+    public void A_promise_may_end_at_the_start() => SimWorld.Swarm(1710066486).Run(Duration.Seconds(60)).RequireSuccess();
+
+    // Goal: the four first servers form no second cluster when they lose their disks after newer servers have taken over.
+    [Fact]
+    public void The_first_servers_form_only_one_cluster() =>
+        SimWorld.Swarm(1710071752).Run(Duration.Seconds(60)).RequireSuccess();
 }
