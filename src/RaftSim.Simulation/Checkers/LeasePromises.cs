@@ -149,7 +149,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         public void Start(in ServerObservation seen, MonoTime at)
         {
             (Incarnation, Disk, IsLive) = (seen.Incarnation, seen.Disk, true);
-            (Since, Leader, _heard) = (at, default, null);
+            (Since, Leader, _heard, _follows) = (at, default, null, default);
             _allowed.Clear();
         }
 

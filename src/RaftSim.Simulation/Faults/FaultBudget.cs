@@ -64,18 +64,12 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     }
 
     // Servers that list only each other form a new cluster when all of them are empty. They cannot know of the servers that
-    // joined later. An address at which no server runs prevents that, as a log does.
+    // joined later. A list names the first servers of the world, and a new disk comes with their current addresses.
     private bool HasLastLogOfList(int server)
     {
         ServerOptions options = world.Servers[server].Options;
-        if (options.WaitToJoin || options.Join.Count > 0)
-        {
-            return false;
-        }
-
-        SimServer[] servers = world.Servers.ToArray();
-        return options.Peers.All(peer => Array.Exists(servers, listed =>
-            listed.Options.Address == peer.Address && (listed.Number == server || !KeepsLog(listed))));
+        return !options.WaitToJoin && options.Join.Count == 0
+            && !world.Servers.ToArray().Take(options.Peers.Count).Any(listed => listed.Number != server && KeepsLog(listed));
     }
 
     private static bool KeepsLog(SimServer server) =>

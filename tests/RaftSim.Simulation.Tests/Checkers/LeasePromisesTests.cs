@@ -105,6 +105,19 @@ public sealed class LeasePromisesTests
         Say(term: 4, vote: "id2", leader: "");
     }
 
+    // Goal: a new process has no leader, so a request from the leader of the earlier process ends no promise.
+    [Fact]
+    public void The_leader_of_an_earlier_process_ends_no_promise()
+    {
+        Follow();
+        _checker.Stopped(0);
+        _server.Restart();
+        Ask(RaftMessageKind.PreVote, 4, "id1");
+        Say(term: 3, vote: "", leader: "");
+        Pass(30);
+        Caught(_checker, () => Say(term: 4, vote: "id2", leader: ""));
+    }
+
     // Goal: a request in the first step ends no promise if its sender is not the leader, or if it was sent to an earlier process.
     [Fact]
     public void Other_early_requests_end_no_promise()

@@ -71,8 +71,17 @@ public sealed class FormingTests
     [Fact]
     public void Faults_do_not_empty_all_servers_of_a_list()
     {
-        FaultBudget budget = new(WorldWithEmptyFollowers(), isReckless: true);
+        SimWorld world = WorldWithEmptyFollowers();
+        FaultBudget budget = new(world, isReckless: true);
         Assert.True(budget.MayLose(4));
+        Assert.False(budget.MayLose(0));
+
+        // An outdated list is no protection, because a server gets the current one with its new disk.
+        SimServer first = world.Servers[0];
+        first.Options = first.Options with
+        {
+            Peers = [.. first.Options.Peers.Take(2), first.Options.Peers[2] with { Address = new("old:4647") }],
+        };
         Assert.False(budget.MayLose(0));
     }
 
