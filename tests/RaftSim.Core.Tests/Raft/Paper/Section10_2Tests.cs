@@ -119,6 +119,26 @@ public sealed class Section10_2Tests
         Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
     }
 
+    // Goal: commands that another leader has overwritten no longer count when this server leads again.
+    [Fact]
+    public void Overwritten_commands_no_longer_wait()
+    {
+        TestServer server = Replicating();
+        Proposal[] large = [.. Enumerable.Repeat(new Proposal(new byte[Limits.CommandBytesMax]), 1_024)];
+        Assert.True(server.Node.Propose(large, server.Now).IsAccepted);
+        Assert.Equal(ProposeResult.Busy, server.Propose(1).Result);
+
+        server.Step(Lone.Append(2, 3, 2, 2, 2, 3));
+        server.Flush();
+        server.TickToDeadline();
+        server.Step(Lone.PreVoteReply(2, 4));
+        server.Flush();
+        server.Step(Lone.VoteReply(2, 4));
+        server.Flush();
+        Assert.Equal(4UL, server.Status.LastIndex.Value);
+        Assert.True(server.Propose(1).IsAccepted);
+    }
+
     // Goal: entries that are committed, but not applied yet, count towards that limit. Otherwise a slow state machine would fill
     // the memory.
     [Fact]
