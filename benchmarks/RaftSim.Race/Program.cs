@@ -55,6 +55,15 @@ internal static class Program
             parsed.GetValue(secure),
             parsed.GetValue(disk),
             cancellation));
+        command.Add(GrowthCommand());
+        Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
+        api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));
+        command.Add(api);
+        return await command.Parse(arguments).InvokeAsync();
+    }
+
+    private static Command GrowthCommand()
+    {
         Command growth = new("growth", "Measures how cost grows with servers, with the log, and with the absence of a server.");
         growth.SetAction(async (_, _) =>
         {
@@ -68,8 +77,7 @@ internal static class Program
                 folder.Delete(recursive: true);
             }
         });
-        command.Add(growth);
-        return await command.Parse(arguments).InvokeAsync();
+        return growth;
     }
 
     private static Option<T> Positive<T>(string name, string description, T standard)

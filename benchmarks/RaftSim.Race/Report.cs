@@ -45,6 +45,22 @@ internal sealed class Report(TextWriter output)
         }
     }
 
+    /// <summary>Prints the rate of each path, also relative to the first. A turn has one rate for each path.</summary>
+    public void PrintReads(string server, string[] paths, double[][] turns)
+    {
+        Write($"| GET on the {server} | requests/s | ratio | middle half of the ratios |");
+        Write($"|---|---|---|---|");
+        for (int path = 0; path < paths.Length; path++)
+        {
+            double rate = Median(turns.Select(turn => turn[path]));
+            double[] ratios = [.. turns.Select(turn => turn[path] / turn[0]).Order()];
+            (double low, double high) = (ratios[ratios.Length / 4], ratios[ratios.Length * 3 / 4]);
+            Write($"| {paths[path]} | {rate:0} | {Median(ratios):0.00} | {low:0.00} to {high:0.00} |");
+        }
+
+        Write($"");
+    }
+
     private void Print(int callers, string name, IReadOnlyList<Load> loads, IReadOnlyList<Load> rival)
     {
         double[] rates = [.. loads.Select(static load => load.PerSecond).Order()];

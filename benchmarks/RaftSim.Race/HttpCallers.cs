@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace RaftSim.Benchmarks;
+namespace RaftSim.Race;
 
 /// <summary>
 /// Callers of an HTTP server that each keep one connection and send the next request when they have the reply. One
