@@ -60,7 +60,7 @@ internal sealed class Liveness(SimWorld world)
         }
 
         // An open request may be a removal, which would change the votes that are checked next.
-        Require(AllAnswered, _answerBound, "a request has no answer");
+        RequireAnswers();
         RequireVotes("not every server knows every server, and no other, as a voter");
         Require(AllHeard, _hearingBound, "the leader does not take every server for alive");
         RequireUpgradeSaid();
@@ -68,7 +68,7 @@ internal sealed class Liveness(SimWorld world)
         RequireRest();
         _alarms.Check();
         Transfer();
-        Require(AllAnswered, _answerBound, "a request has no answer");
+        RequireAnswers();
         if (world.IsShaped)
         {
             RequireVotes("leadership was moved, and the votes are not as they were");
@@ -283,6 +283,14 @@ internal sealed class Liveness(SimWorld world)
         }
 
         return true;
+    }
+
+    // If the last step of a restore is lost, its server replies only when the leader has dropped the idle restore, after 30 s.
+    private void RequireAnswers()
+    {
+        bool isRestoring = world.Requests.Skip(_over).Any(static request =>
+            request is { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit } });
+        Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no answer");
     }
 
     private bool AllAnswered()

@@ -75,6 +75,10 @@ public sealed class PinnedSeedTests
     [Fact]
     public void A_promise_may_end_at_the_start() => SimWorld.Swarm(1710066486).Run(Duration.Seconds(60)).RequireSuccess();
 
+    // Goal: no false alarm when the last step of a restore is lost just before the faults end.
+    [Fact]
+    public void A_restore_may_be_answered_late() => SimWorld.Swarm(1720009761).Run(Duration.Seconds(60)).RequireSuccess();
+
     // Goal: the four first servers form no second cluster when they lose their disks after newer servers have taken over.
     [Fact]
     public void The_first_servers_form_only_one_cluster() =>

@@ -53,6 +53,25 @@ public sealed class RestoreTests
         Assert.IsType<CommandReply>(check.Reply);
     }
 
+    // Goal: a follower cannot tell a lost last step from a long check. It replies when the leader drops the idle restore.
+    [Fact]
+    public void A_lost_last_step_is_answered_when_the_restore_is_dropped()
+    {
+        SimWorld world = new(seed: 3);
+        int leader = world.AwaitLeader();
+        SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
+        LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
+            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
+        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message.Body is ForwardedRequest { Request: RestoreSnapshotRequest } ? Verdict.Drop : Verdict.Keep;
+        SimRequest last = world.Request(world.Next(leader), new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+
+        Assert.True(world.RunUntil(() => last.IsOver, Duration.Seconds(35)));
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(last.Reply).Kind);
+    }
+
     // Goal: a new leader gives the true reason for its refusal, even before it has learned that the check was committed.
     [Fact]
     public void A_restore_of_an_earlier_leader_is_refused_as_dropped()
