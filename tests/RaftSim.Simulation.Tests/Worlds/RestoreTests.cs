@@ -39,10 +39,7 @@ public sealed class RestoreTests
         SimWorld world = new(seed: 2);
         int leader = world.AwaitLeader();
         world.Commit(leader, "before");
-        SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
-        LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
-            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
-        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        LogIndex restore = WriteSavedState(world, leader);
         foreach (SimServer server in world.Servers)
         {
             server.ApplyMean = Duration.Seconds(40);
@@ -59,10 +56,7 @@ public sealed class RestoreTests
     {
         SimWorld world = new(seed: 3);
         int leader = world.AwaitLeader();
-        SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
-        LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
-            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
-        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        LogIndex restore = WriteSavedState(world, leader);
         world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
         world.Network.Rule = (_, _, envelope) =>
             envelope.Message.Body is ForwardedRequest { Request: RestoreSnapshotRequest } ? Verdict.Drop : Verdict.Keep;
@@ -80,10 +74,7 @@ public sealed class RestoreTests
         {
             SimWorld world = new(seed, servers: 3);
             int leader = world.AwaitLeader();
-            SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
-            LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
-                new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
-            world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+            LogIndex restore = WriteSavedState(world, leader);
             world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
             world.Kill(leader);
             world.Await(() => world.Leader is not null, "a new leader");
@@ -109,6 +100,16 @@ public sealed class RestoreTests
 
         Assert.True(reached.Contains(SimState.StateRestored));
         Assert.True(reached.Contains(SimState.RestoreDropped));
+    }
+
+    // Saves the state, begins to restore it, and writes its only part. Returns the name of the restore.
+    private static LogIndex WriteSavedState(SimWorld world, int leader)
+    {
+        SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
+        LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
+            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
+        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        return restore;
     }
 
     private static ServerReply Ask(SimWorld world, int server, ServerRequest request)
