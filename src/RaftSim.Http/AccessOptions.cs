@@ -8,6 +8,8 @@ namespace RaftSim.Http;
 /// </summary>
 public sealed class AccessOptions
 {
+    private volatile AccessSettings? _replaced;
+
     /// <summary>Whether requests need a token. Default: no.</summary>
     public bool Enabled { get; set; }
 
@@ -22,6 +24,12 @@ public sealed class AccessOptions
 
     /// <summary>Returns the problems of the settings, each in one line that names the value and the rule.</summary>
     public IReadOnlyList<string> Problems() => new AccessSettings(this).Problems;
+
+    /// <summary>The settings that <see cref="Replace"/> last got; <see langword="null"/> before its first call.</summary>
+    internal AccessSettings? Replaced => _replaced;
+
+    /// <summary>Makes running servers use the tokens and policies of other, valid settings from now on. Thread-safe.</summary>
+    internal void Replace(AccessOptions other) => _replaced = new(other);
 }
 
 /// <summary>A token and its permissions.</summary>

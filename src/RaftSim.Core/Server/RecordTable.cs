@@ -14,6 +14,11 @@ internal sealed class RecordTable
     /// <summary>All records, in the order of their names.</summary>
     public IReadOnlyCollection<ClusterRecord> All => _records.Values;
 
+    /// <summary>Answers a request for records.</summary>
+    public RecordsReply Read(GetRecordsRequest request) => new(Index, Index == request.Known && Index != LogIndex.Zero
+        ? null
+        : [.. All.Where(record => record.Name.StartsWith(request.Prefix, StringComparison.Ordinal))]);
+
     /// <summary>
     /// Carries out all writes of a command. If a check-and-set index does not match, or if there would be more than
     /// <see cref="Limits.RecordBytesMax"/>, it writes nothing and returns false.

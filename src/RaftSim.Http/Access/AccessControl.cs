@@ -19,6 +19,8 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     /// <summary>Whether requests need a token.</summary>
     public bool IsEnabled => options.Enabled;
 
+    private AccessSettings Settings => options.Replaced ?? _settings;
+
     /// <summary>Returns the rights of the sender, which are all rights if access control is off.</summary>
     /// <param name="context">The request.</param>
     /// <param name="server">The server that is asked.</param>
@@ -32,7 +34,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 
         string secret = SecretOf(context.Request.Headers);
         byte[] hash = AccessSettings.HashOf(secret);
-        KnownToken? own = secret.Length == 0 ? null : Find(hash, _settings.Tokens);
+        KnownToken? own = secret.Length == 0 ? null : Find(hash, Settings.Tokens);
         if (own is { IsManagement: true } && !HasExpired(own))
         {
             return AccessRights.All;
@@ -127,7 +129,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         PolicyRules rules = default;
         foreach (string name in policies)
         {
-            rules = rules.With(_settings.Policies.GetValueOrDefault(name)).With(cluster.Policies.GetValueOrDefault(name));
+            rules = rules.With(Settings.Policies.GetValueOrDefault(name)).With(cluster.Policies.GetValueOrDefault(name));
         }
 
         return rules.Rights;
