@@ -79,6 +79,7 @@ public static class CommandLine
         GroupedHelp help = new();
         root.Options.OfType<HelpOption>().Single().Action = help;
         help.ShowForGroups(root);
+        root.Options.OfType<VersionOption>().Single().Action = new VersionLine();
         SuggestDirective suggest = root.Directives.OfType<SuggestDirective>().Single();
         suggest.Action = new Suggestions(root, suggest);
         return root;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Reflection;
 using RaftSim.Cli.Output;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Campaigns;
@@ -9,15 +8,12 @@ namespace RaftSim.Cli.Commands;
 /// <summary>Reports the combined results of many worlds: on the screen, and in the file of <c>--results</c>.</summary>
 internal static class CampaignReport
 {
-    private static readonly string _program =
-        typeof(CampaignReport).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
-
     /// <summary>Creates an empty record for the worlds of a request.</summary>
     public static CampaignRecord Begin(SimulationRequest request)
     {
         CampaignRecord record = new()
         {
-            Program = _program,
+            Program = ThisProgram.Version,
             Servers = request.Servers,
             Zones = request.Zones,
             Duration = request.Duration,

@@ -1,18 +1,29 @@
+using System.Reflection;
 using RaftSim.Simulation;
 
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// Starts this program again, and names the command that does so: its own name if it is installed, otherwise a run from the
-/// sources.
+/// Names the version of this program, starts it again, and names the command that does so: a run from the sources if it was
+/// built there, otherwise its own name.
 /// </summary>
 internal static class ThisProgram
 {
     private const string FromSources = "dotnet run --project src/RaftSim.Cli --";
 
-    // An installed tool has this settings file in its folder.
-    private static readonly string _start =
-        File.Exists(Path.Combine(AppContext.BaseDirectory, "DotnetToolSettings.xml")) ? "raftsim" : FromSources;
+    private static readonly string _start = IsBuildOutput(new(AppContext.BaseDirectory)) ? FromSources : "raftsim";
+
+    /// <summary>The version, followed by a plus and the commit if the build knew it.</summary>
+    public static string Version
+    {
+        get
+        {
+            Assembly program = typeof(ThisProgram).Assembly;
+            using StreamReader commit = new(program.GetManifestResourceStream("RaftSim.Cli.Commit") ?? Stream.Null);
+            string version = program.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
+            return commit.ReadLine() is { } known ? $"{version}+{known}" : version;
+        }
+    }
 
     /// <summary>
     /// The file that starts this program as a process, and the arguments that must come first: an executable file, or
@@ -49,4 +60,8 @@ internal static class ThisProgram
     /// <summary>Returns the result with a replay command that starts this program in the same way.</summary>
     public static SimulationResult NameIn(SimulationResult result) =>
         result with { ReplayCommand = result.ReplayCommand.Replace(FromSources, _start, StringComparison.Ordinal) };
+
+    // A build writes to PROJECT/bin/CONFIGURATION/FRAMEWORK. Tools, containers and other copies are elsewhere.
+    private static bool IsBuildOutput(DirectoryInfo folder) => folder.Parent?.Parent is { Name: "bin", Parent: { } project }
+        && File.Exists(Path.Combine(project.FullName, project.Name + ".csproj"));
 }

@@ -15,6 +15,9 @@ public sealed partial class SimWorld
         WallClockOrigin = new WallTime(WallClockStart),
         SegmentBytes = 64 << 10,
 
+        // The same in every release: it is part of the messages, so another one would change the run of every seed.
+        Version = "0.1.0",
+
         // Longer than the default of servers. Another value would change the run of every seed.
         RpcHoldTimeout = Duration.Seconds(5),
     });

@@ -1,0 +1,19 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
+using RaftSim.Cli.Commands;
+
+namespace RaftSim.Cli.Output;
+
+/// <summary>Answers <c>--version</c>.</summary>
+internal sealed class VersionLine : SynchronousCommandLineAction
+{
+    /// <summary>The option needs no command.</summary>
+    public override bool ClearsParseErrors => true;
+
+    /// <inheritdoc/>
+    public override int Invoke(ParseResult parseResult)
+    {
+        parseResult.InvocationConfiguration.Output.WriteLine(ThisProgram.Version);
+        return 0;
+    }
+}

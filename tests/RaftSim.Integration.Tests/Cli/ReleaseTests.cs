@@ -1,0 +1,52 @@
+using System.Text.Json.Nodes;
+using RaftSim.Cli;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests how the program names itself, and where it starts.</summary>
+public sealed class ReleaseTests : IDisposable
+{
+    private static readonly string _version = typeof(CommandLine).Assembly.GetName().Version!.ToString(3);
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: --version names the version, and the commit if the sources are a clone.
+    [Fact]
+    public async Task The_version_names_the_commit()
+    {
+        bool isClone = Path.Exists(Path.Combine(AppContext.BaseDirectory, "../../../../../.git"));
+
+        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, "--version");
+
+        Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n$", output);
+    }
+
+    // Goal: the program starts on a machine that has only a newer .NET.
+    [Fact]
+    public async Task A_newer_runtime_is_accepted()
+    {
+        string settings = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "raftsim.runtimeconfig.json"));
+        Assert.Equal("Major", (string?)JsonNode.Parse(settings)!["runtimeOptions"]!["rollForward"]);
+    }
+
+    // Goal: a copy of the program, as in a container, has no sources to run: it names itself in the command that replays a run.
+    [Fact]
+    public async Task A_copy_replays_with_its_own_name()
+    {
+        foreach (string file in Directory.GetFiles(AppContext.BaseDirectory))
+        {
+            File.Copy(file, Path.Combine(_folder.Path, Path.GetFileName(file)));
+        }
+
+        await using ChildServer copy = ChildServer.Start(
+            Path.Combine(_folder.Path, "raftsim.dll"),
+            _folder.Path,
+            new Dictionary<string, string>(StringComparer.Ordinal),
+            "simulate", "--seed", "1", "--duration", "1s");
+
+        Assert.StartsWith("replay: raftsim simulate --seed 1 ", await copy.Out.WaitForAsync("replay: "), StringComparison.Ordinal);
+    }
+}
