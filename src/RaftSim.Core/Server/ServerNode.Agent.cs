@@ -56,14 +56,6 @@ public sealed partial class ServerNode
         };
     }
 
-    private RecordsReply DescribeRecords(GetRecordsRequest request)
-    {
-        RecordTable records = _state.Records;
-        return new(records.Index, records.Index == request.Known && records.Index != LogIndex.Zero
-            ? null
-            : [.. records.All.Where(record => record.Name.StartsWith(request.Prefix, StringComparison.Ordinal))]);
-    }
-
     private RaftConfigurationReply DescribeConfiguration()
     {
         RaftStatus status = _raft!.Status;

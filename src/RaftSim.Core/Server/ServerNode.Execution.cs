@@ -219,7 +219,7 @@ public sealed partial class ServerNode
         GetAutopilotConfigRequest => _state.Autopilot is null
             ? new ErrorReply(ServerErrorKind.NotFound, NotInitialized)
             : new AutopilotConfigReply(_state.Autopilot, _state.CreateIndex, _state.ModifyIndex),
-        GetRecordsRequest get => DescribeRecords(get),
+        GetRecordsRequest get => _state.Records.Read(get),
         _ => throw new InvariantException($"{request.GetType().Name} cannot be answered locally"),
     };
 

@@ -136,7 +136,14 @@ public sealed record ErrorReply(ServerErrorKind Kind, string Text, bool Forwarde
 /// <param name="Records">
 /// The requested records, in the order of their names; <see langword="null"/> if the caller has them already.
 /// </param>
-public sealed record RecordsReply(LogIndex Index, IReadOnlyList<ClusterRecord>? Records) : ServerReply;
+public sealed record RecordsReply(LogIndex Index, IReadOnlyList<ClusterRecord>? Records) : ServerReply
+{
+    /// <summary>
+    /// If <see cref="Records"/> has only those that changed since <see cref="GetRecordsRequest.Known"/>, the names of those that
+    /// were deleted since; otherwise <see langword="null"/>.
+    /// </summary>
+    public IReadOnlyList<string>? Deleted { get; init; }
+}
 
 /// <summary>The result of writing records.</summary>
 /// <param name="Applied">

@@ -258,6 +258,12 @@ public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : Serv
     /// </summary>
     public LogIndex Known { get; init; }
 
+    /// <summary>
+    /// Whether the records that have changed since <see cref="Known"/> are enough. A server that no longer knows which have
+    /// changed sends all: see <see cref="RecordsReply.Deleted"/>. Default: no.
+    /// </summary>
+    public bool OnlyChanges { get; init; }
+
     /// <inheritdoc/>
     public override bool IsWrite => false;
 
