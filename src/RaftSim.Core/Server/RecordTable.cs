@@ -5,7 +5,16 @@ namespace RaftSim.Server;
 /// <summary>The records of a cluster. After the same entry, every server has the same records.</summary>
 internal sealed class RecordTable
 {
+    // Limits the memory for the latest changes: each counts as its name and this many more characters.
+    private const int ChangeChars = 32;
+    private const int ChangesCharsMax = 128 << 10;
+
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
+
+    // The names of all records that were written or deleted after _changesAfter, in that order.
+    private readonly List<(LogIndex Index, string Name)> _changes = [];
+    private LogIndex _changesAfter;
+    private int _changesChars;
     private long _bytes;
 
     /// <summary>The index of the entry that last changed any record; 0 for none.</summary>
@@ -14,10 +23,33 @@ internal sealed class RecordTable
     /// <summary>All records, in the order of their names.</summary>
     public IReadOnlyCollection<ClusterRecord> All => _records.Values;
 
-    /// <summary>Answers a request for records.</summary>
-    public RecordsReply Read(GetRecordsRequest request) => new(Index, Index == request.Known && Index != LogIndex.Zero
-        ? null
-        : [.. All.Where(record => record.Name.StartsWith(request.Prefix, StringComparison.Ordinal))]);
+    /// <summary>Answers a request for records. The work for recent changes does not grow with the number of records.</summary>
+    public RecordsReply Read(GetRecordsRequest request)
+    {
+        // A follower's reader may be ahead of it, because it has asked the leader.
+        if (request.Known != LogIndex.Zero && (Index == request.Known || (request.OnlyChanges && Index < request.Known)))
+        {
+            return new(Index, null);
+        }
+
+        if (!request.OnlyChanges || request.Known == LogIndex.Zero || request.Known < _changesAfter)
+        {
+            return new(Index, [.. All.Where(record => IsWanted(record.Name))]);
+        }
+
+        SortedSet<string> names = new(StringComparer.Ordinal);
+        for (int i = _changes.Count - 1; i >= 0 && _changes[i].Index > request.Known; i--)
+        {
+            names.Add(_changes[i].Name);
+        }
+
+        return new(Index, [.. names.Where(IsWanted).Where(_records.ContainsKey).Select(name => _records[name])])
+        {
+            Deleted = [.. names.Where(name => IsWanted(name) && !_records.ContainsKey(name))],
+        };
+
+        bool IsWanted(string name) => name.StartsWith(request.Prefix, StringComparison.Ordinal);
+    }
 
     /// <summary>
     /// Carries out all writes of a command. If a check-and-set index does not match, or if there would be more than
@@ -45,6 +77,7 @@ internal sealed class RecordTable
         foreach (RecordWrite write in command.Writes)
         {
             Write(write, index);
+            Remember(write.Name, index);
         }
 
         Index = index;
@@ -55,6 +88,8 @@ internal sealed class RecordTable
     public void Restore(IReadOnlyList<ClusterRecord> records, LogIndex index)
     {
         _records.Clear();
+        _changes.Clear();
+        (_changesAfter, _changesChars) = (index, 0);
         _bytes = 0;
         foreach (ClusterRecord record in records)
         {
@@ -63,6 +98,19 @@ internal sealed class RecordTable
         }
 
         Index = index;
+    }
+
+    private void Remember(string name, LogIndex index)
+    {
+        _changes.Add((index, name));
+        _changesChars += name.Length + ChangeChars;
+        if (_changesChars > ChangesCharsMax)
+        {
+            int older = (_changes.Count + 1) / 2;
+            _changesAfter = _changes[older - 1].Index;
+            _changes.RemoveRange(0, older);
+            _changesChars = _changes.Sum(static change => change.Name.Length + ChangeChars);
+        }
     }
 
     private void Write(RecordWrite write, LogIndex index)

@@ -34,15 +34,26 @@ internal static class RecordMap
     public static ClusterRecord From(Proto.ClusterRecord record) =>
         new(record.Name, record.Value.Memory, new(record.CreateIndex), new(record.ModifyIndex));
 
+    public static Proto.GetRecordsRequest To(GetRecordsRequest get) =>
+        new() { Prefix = get.Prefix, Stale = get.Stale, Known = get.Known.Value, OnlyChanges = get.OnlyChanges };
+
+    public static GetRecordsRequest From(Proto.GetRecordsRequest get) =>
+        new(get.Prefix, get.Stale) { Known = new(get.Known), OnlyChanges = get.OnlyChanges };
+
     public static Proto.RecordsReply To(RecordsReply reply) => new()
     {
         Index = reply.Index.Value,
         IsKnown = reply.Records is null,
         Records = { (reply.Records ?? []).Select(To) },
+        OnlyChanges = reply.Deleted is not null,
+        Deleted = { reply.Deleted ?? [] },
     };
 
     public static RecordsReply From(Proto.RecordsReply reply) =>
-        new(new(reply.Index), reply.IsKnown ? null : [.. reply.Records.Select(From)]);
+        new(new(reply.Index), reply.IsKnown ? null : [.. reply.Records.Select(From)])
+        {
+            Deleted = reply.OnlyChanges ? [.. reply.Deleted] : null,
+        };
 
     private static ReadOnlyMemory<byte>? ValueOf(Proto.RecordWrite write) =>
         write.HasValue ? write.Value.Memory : default(ReadOnlyMemory<byte>?);

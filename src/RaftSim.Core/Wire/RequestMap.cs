@@ -54,7 +54,7 @@ internal static class RequestMap
                 result.TransferLeadership = To(transfer);
                 break;
             case GetRecordsRequest get:
-                result.GetRecords = new() { Prefix = get.Prefix, Stale = get.Stale, Known = get.Known.Value };
+                result.GetRecords = RecordMap.To(get);
                 break;
             case WriteRecordsRequest write:
                 result.WriteRecords = RecordMap.To(write.Writes);
@@ -133,8 +133,7 @@ internal static class RequestMap
             case Proto.ForwardedRequest.RequestOneofCase.TransferLeadership:
                 return From(forwarded.TransferLeadership);
             case Proto.ForwardedRequest.RequestOneofCase.GetRecords:
-                Proto.GetRecordsRequest get = forwarded.GetRecords;
-                return new GetRecordsRequest(get.Prefix, get.Stale) { Known = new(get.Known) };
+                return RecordMap.From(forwarded.GetRecords);
             case Proto.ForwardedRequest.RequestOneofCase.WriteRecords:
                 return new WriteRecordsRequest(RecordMap.From(forwarded.WriteRecords));
             case Proto.ForwardedRequest.RequestOneofCase.SaveSnapshot:
