@@ -1,4 +1,8 @@
+using System.Globalization;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Http;
 using RaftSim.Http.Access;
@@ -7,13 +11,21 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Applies the access control of the operator API to calls: queries need <c>operator:read</c>, everything else
-/// <c>operator:write</c>.</summary>
+/// <summary>
+/// Admits or refuses a call by its headers, before gRPC reads a message. It applies the access control of the operator API:
+/// queries need <c>operator:read</c>, everything else <c>operator:write</c>.
+/// </summary>
 /// <param name="options">The settings of the operator API.</param>
+/// <param name="memory">Limits the memory of all calls.</param>
 /// <param name="time">The clock by which tokens expire.</param>
-internal sealed class CallGuard(IOptions<OperatorApiOptions> options, TimeProvider? time = null)
+internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory memory, TimeProvider? time = null)
 {
+    /// <summary>The header of a call that was refused before any of its messages was read.</summary>
+    public const string UnreadHeader = "raftsim-unread";
+
     private readonly AccessControl _access = new(options.Value.Checked().Access, time ?? TimeProvider.System);
+    private readonly TimeSpan _pauseMax =
+        TimeSpan.FromTicks(options.Value.Limits.RequestTimeout.Nanos / TimeSpan.NanosecondsPerTick);
 
     /// <summary>Returns the rights of a call's sender.</summary>
     public ValueTask<AccessRights> RightsOfAsync(HttpContext context, IOperator server) => _access.RightsOfAsync(context, server);
@@ -21,4 +33,56 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, TimeProvid
     /// <summary>Returns the reply to a request that its sender may not make; <see langword="null"/> if it may continue.</summary>
     public static ErrorReply? Denial(ServerRequest request, AccessRights rights) =>
         AccessControl.Denial(rights, request.IsWrite ? AccessRights.OperatorWrite : AccessRights.OperatorRead);
+
+    /// <summary>Passes a call on to gRPC, if there is room for it and its sender has the right.</summary>
+    public async Task ServeAsync(HttpContext context, AccessRights needed, RequestDelegate grpc)
+    {
+        IHeaderDictionary headers = context.Request.Headers;
+        long bytes = CallMemory.CallBytes
+            + headers.Sum(static header => sizeof(char) * (header.Key.Length + header.Value.Sum(static value => value!.Length)));
+        if (!memory.Calls.TryTake(bytes))
+        {
+            Refuse(context.Response, CallMemory.Full);
+            return;
+        }
+
+        try
+        {
+            IOperator server = context.RequestServices.GetRequiredService<IOperator>();
+            if (AccessControl.Denial(await RightsOfAsync(context, server).ConfigureAwait(false), needed) is { } denial)
+            {
+                Refuse(context.Response, denial);
+                return;
+            }
+
+            bool isCompressed = headers["grpc-encoding"].ToString() is not ("" or "identity");
+            using CallBody body = new(context.Request.BodyReader, memory, isCompressed, _pauseMax);
+            context.Features.Set<IRequestBodyPipeFeature>(body);
+            context.Features.Set(body);
+            await grpc(context).ConfigureAwait(false);
+            if (body.ReplyBytes > 0)
+            {
+                // Otherwise the web server would hold the reply after the end of the call.
+                await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        {
+            // The caller has disconnected, so there is no one to reply to.
+        }
+        finally
+        {
+            memory.Calls.Return(bytes);
+        }
+    }
+
+    // A reply that consists of its status. Source: "gRPC over HTTP2", Trailers-Only.
+    private static void Refuse(HttpResponse response, ErrorReply error)
+    {
+        Status status = ProtocolMap.ToException(error).Status;
+        response.ContentType = "application/grpc";
+        response.Headers.GrpcStatus = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
+        response.Headers.GrpcMessage = status.Detail;
+        response.Headers[UnreadHeader] = "1";
+    }
 }

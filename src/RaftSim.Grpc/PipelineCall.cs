@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Google.Protobuf;
 using Grpc.Core;
 using RaftSim.Grpc.Protocol;
 using RaftSim.Http.Access;
@@ -16,48 +17,98 @@ internal sealed class PipelineCall
     // A larger result could not be sent between servers either.
     private const int ReplyBytesMax = Limits.MessageBytesMax;
 
+    // What a request in progress counts as besides its own bytes, with a reply of up to this size.
+    private const int OverheadBytes = 1 << 10;
+
+    // The share of one call in the memory for requests.
+    private const int RequestBytesMax = 16 << 20;
+
+    private static readonly MessageParser<RequestBatch> _parser = RequestBatch.Parser.WithDiscardUnknownFields(true);
+
     private readonly IOperator _server;
+    private readonly CallMemory _memory;
     private readonly CancellationTokenSource _ending;
     private readonly CancellationToken _cancellation;
-    private readonly BatchWriter<Reply> _replies;
+    private readonly BatchWriter<Answered> _replies;
 
-    // Contains an item for each request in progress.
-    private readonly Channel<bool> _busy = Channel.CreateBounded<bool>(RequestsMax);
+    // Gets an item when requests have ended.
+    private readonly Channel<bool> _progress = Channel.CreateBounded<bool>(1);
+    private int _busy;
+    private int _busyBytes;
 
     /// <summary>Begins without requests.</summary>
     /// <param name="server">The server to query.</param>
     /// <param name="writer">Sends replies to the caller.</param>
+    /// <param name="memory">Limits the memory of all calls.</param>
     /// <param name="ending">Is cancelled when the call ends. This cancels it, too, when no reply can be sent any longer.</param>
-    public PipelineCall(IOperator server, IServerStreamWriter<ReplyBatch> writer, CancellationTokenSource ending)
+    public PipelineCall(
+        IOperator server, IServerStreamWriter<ReplyBatch> writer, CallMemory memory, CancellationTokenSource ending)
     {
         _server = server;
+        _memory = memory;
         _ending = ending;
         _cancellation = ending.Token;
         _replies = new(replies => WriteAsync(writer, replies));
     }
 
-    /// <summary>Starts all requests of a batch, in order. Returns when the next batch may be read.</summary>
-    public async Task TakeAsync(RequestBatch batch, AccessRights rights)
+    /// <summary>
+    /// Parses and starts the requests of a <see cref="RequestBatch"/>, one after another as there is room. Returns when the
+    /// next batch may be read.
+    /// </summary>
+    public async Task TakeAsync(byte[] batch, AccessRights rights)
     {
-        foreach (Request request in batch.Requests)
+        using CodedInputStream input = new(batch);
+        for (int start = 0; input.ReadTag() != 0; start = (int)input.Position)
         {
-            await _busy.Writer.WriteAsync(true, _cancellation).ConfigureAwait(false);
-            _ = AnswerAsync(request, rights);
+            // Each field is a batch of its own: with one request, or without any if the field is unknown.
+            input.SkipLastField();
+            int bytes = (int)input.Position - start;
+            if (_parser.ParseFrom(batch.AsSpan(start, bytes)).Requests is [Request request])
+            {
+                await StartAsync(request, bytes + OverheadBytes, rights).ConfigureAwait(false);
+            }
         }
     }
 
-    /// <summary>Returns when every request has its reply.</summary>
+    /// <summary>Returns when every request has ended: its reply was sent, or the call was cancelled.</summary>
     public async Task WhenAnsweredAsync()
     {
-        for (int i = 0; i < RequestsMax; i++)
+        while (Volatile.Read(ref _busy) > 0)
         {
-            await _busy.Writer.WriteAsync(true, _cancellation).ConfigureAwait(false);
+            await _progress.Reader.ReadAsync(CancellationToken.None).ConfigureAwait(false);
         }
 
         await _replies.WhenIdleAsync().ConfigureAwait(false);
     }
 
-    private async Task AnswerAsync(Request message, AccessRights rights)
+    private async ValueTask StartAsync(Request request, int bytes, AccessRights rights)
+    {
+        _cancellation.ThrowIfCancellationRequested();
+        bool isCounted;
+        while (!(isCounted = TryCount(bytes)) && Volatile.Read(ref _busy) > 0)
+        {
+            await _progress.Reader.ReadAsync(_cancellation).ConfigureAwait(false);
+        }
+
+        isCounted = isCounted || TryCount(bytes);
+        Interlocked.Increment(ref _busy);
+        _ = AnswerAsync(request, rights, isCounted ? bytes : 0);
+        if (!isCounted)
+        {
+            // Other calls hold all the room. This one goes on with one request at a time, which counts as a part of its batch.
+            await WhenAnsweredAsync().ConfigureAwait(false);
+        }
+    }
+
+    private bool TryCount(int bytes)
+    {
+        bool fits = Volatile.Read(ref _busy) < RequestsMax && Volatile.Read(ref _busyBytes) + bytes <= RequestBytesMax
+            && _memory.Requests.TryTake(bytes);
+        Interlocked.Add(ref _busyBytes, fits ? bytes : 0);
+        return fits;
+    }
+
+    private async Task AnswerAsync(Request message, AccessRights rights, int requestBytes)
     {
         ServerReply reply;
         try
@@ -67,32 +118,41 @@ internal sealed class PipelineCall
                 : CallGuard.Denial(request, rights)
                     ?? await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false);
         }
-        catch (OperationCanceledException)
+        catch (Exception) when (_cancellation.IsCancellationRequested)
         {
+            Finish(1, requestBytes, 0);
             return;
+        }
+        catch (Exception e)
+        {
+            reply = new ErrorReply(ServerErrorKind.OutcomeUnknown, e.Message);
         }
 
         Reply answer = ProtocolMap.ToMessage(message, reply);
         int bytes = answer.CalculateSize();
-        if (bytes > ReplyBytesMax)
+        int replyBytes = bytes > OverheadBytes ? bytes : 0;
+        if (bytes > ReplyBytesMax || !_memory.Replies.TryTake(replyBytes))
         {
-            answer = ProtocolMap.ToMessage(message, new ErrorReply(
-                message.KindCase == Request.KindOneofCase.Apply ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
-                $"an answer of {bytes} bytes: at most {ReplyBytesMax} can be sent"));
-            bytes = 0;
+            bool isWrite = message.KindCase == Request.KindOneofCase.Apply;
+            ErrorReply error = bytes <= ReplyBytesMax ? CallMemory.NoRoomFor(bytes, isWrite) : new(
+                isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
+                $"an answer of {bytes} bytes: at most {ReplyBytesMax} can be sent");
+            answer = ProtocolMap.ToMessage(message, error);
+            (bytes, replyBytes) = (0, 0);
         }
 
-        _replies.Add(answer, bytes);
+        _replies.Add(new(answer, requestBytes, replyBytes), bytes);
     }
 
     private static ServerRequest Traced(ServerRequest request, Request message) =>
         message.TraceParent.Length == 0 ? request : request with { TraceParent = message.TraceParent };
 
-    private async Task WriteAsync(IServerStreamWriter<ReplyBatch> writer, IReadOnlyList<Reply> replies)
+    private async Task WriteAsync(IServerStreamWriter<ReplyBatch> writer, IReadOnlyList<Answered> replies)
     {
         try
         {
-            await writer.WriteAsync(new() { Replies = { replies } }, _cancellation).ConfigureAwait(false);
+            await writer.WriteAsync(new() { Replies = { replies.Select(static one => one.Reply) } }, _cancellation)
+                .ConfigureAwait(false);
         }
         catch (Exception)
         {
@@ -101,10 +161,19 @@ internal sealed class PipelineCall
         }
         finally
         {
-            for (int i = 0; i < replies.Count; i++)
-            {
-                _busy.Reader.TryRead(out _);
-            }
+            Finish(replies.Count, replies.Sum(static one => one.RequestBytes), replies.Sum(static one => one.ReplyBytes));
         }
     }
+
+    private void Finish(int requests, int requestBytes, int replyBytes)
+    {
+        _memory.Requests.Return(requestBytes);
+        _memory.Replies.Return(replyBytes);
+        Interlocked.Add(ref _busyBytes, -requestBytes);
+        Interlocked.Add(ref _busy, -requests);
+        _progress.Writer.TryWrite(true);
+    }
+
+    // A reply, and what it and its request count as.
+    private readonly record struct Answered(Reply Reply, int RequestBytes, int ReplyBytes);
 }

@@ -15,7 +15,7 @@ internal sealed class PipelineClient : IAsyncDisposable
     private readonly Dictionary<ulong, Question> _waiting = [];
     private readonly Task _reading;
     private ulong _lastId;
-    private string? _end;
+    private ErrorReply? _end;
 
     public PipelineClient(AsyncDuplexStreamingCall<RequestBatch, ReplyBatch> call, string server)
     {
@@ -47,7 +47,7 @@ internal sealed class PipelineClient : IAsyncDisposable
             question.Message.TraceParent = request.TraceParent ?? Activity.Current?.Id ?? "";
             if (_end is { } end)
             {
-                return Task.FromResult<ServerReply>(Unavailable(end));
+                return Task.FromResult<ServerReply>(end);
             }
 
             // Without a leader, the requests would only get more.
@@ -75,7 +75,11 @@ internal sealed class PipelineClient : IAsyncDisposable
         try
         {
             // Until the server has accepted the call, nothing can have been done, and every failure is a refusal.
-            await _call.ResponseHeadersAsync.ConfigureAwait(false);
+            if (await IsUnreadAsync().ConfigureAwait(false))
+            {
+                return;
+            }
+
             RequestBatch batch = new();
 
             // After the end of the call, callers have their replies: nothing was done.
@@ -95,8 +99,10 @@ internal sealed class PipelineClient : IAsyncDisposable
 
     private async Task ReadAsync()
     {
+        bool isUnread = false;
         try
         {
+            isUnread = await IsUnreadAsync().ConfigureAwait(false);
             IAsyncStreamReader<ReplyBatch> replies = _call.ResponseStream;
             while (await replies.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
@@ -114,21 +120,31 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             End("the server has ended the connection");
         }
+        catch (RpcException e) when (isUnread)
+        {
+            End(e.Status.Detail, ProtocolMap.FromRefusal(e.Status));
+        }
         catch (Exception e)
         {
             End(TextOf(e));
         }
     }
 
+    private async Task<bool> IsUnreadAsync() =>
+        (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(CallGuard.UnreadHeader) is not null;
+
     // Answers all waiting requests. A write that was sent may have been carried out.
-    private void End(string reason)
+    private void End(string reason, ErrorReply? refusal = null)
     {
         // Nothing can be sent from here on, so what was not sent has not been done.
         _call.Dispose();
         Question[] left;
         lock (_gate)
         {
-            _end ??= $"{_server} cannot be reached: {reason}";
+            _end ??= refusal ?? new(ServerErrorKind.Refused, $"{_server} cannot be reached: {reason}")
+            {
+                Reason = ReasonCode.Unavailable,
+            };
             left = [.. _waiting.Values];
             _waiting.Clear();
         }
@@ -137,12 +153,9 @@ internal sealed class PipelineClient : IAsyncDisposable
         {
             question.Answered.TrySetResult(question is { IsSent: true, IsWrite: true }
                 ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"the connection to {_server} was lost: {reason}")
-                : Unavailable(_end));
+                : _end);
         }
     }
-
-    private static ErrorReply Unavailable(string text) =>
-        new(ServerErrorKind.Refused, text) { Reason = ReasonCode.Unavailable };
 
     private static string TextOf(Exception e) =>
         e is RpcException { Status: { } status } ? status.DebugException?.GetBaseException().Message ?? status.Detail : e.Message;

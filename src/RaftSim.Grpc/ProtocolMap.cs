@@ -127,6 +127,18 @@ internal static class ProtocolMap
         },
         error.Text));
 
+    /// <summary>The status of a call with a message that cannot be parsed.</summary>
+    public static RpcException ToException(InvalidProtocolBufferException fault) =>
+        new(new Status(StatusCode.InvalidArgument, $"a message cannot be read: {fault.Message}"));
+
+    /// <summary>Returns the reply to all requests of a call that was refused by its headers.</summary>
+    public static ErrorReply FromRefusal(Status status) => status.StatusCode switch
+    {
+        StatusCode.PermissionDenied => new(ServerErrorKind.Refused, status.Detail) { Reason = ReasonCode.NotPermitted },
+        StatusCode.ResourceExhausted => new(ServerErrorKind.Busy, status.Detail),
+        _ => new(ServerErrorKind.NoLeader, status.Detail),
+    };
+
     private static bool IsDenied(ErrorReply error) => error.Reason == ReasonCode.NotPermitted;
 
     // A server that is asked by a program answers "not the leader" only if it found none. For a caller, a server that has stopped

@@ -1,8 +1,10 @@
+using Grpc.AspNetCore.Server.Model;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using RaftSim.Http.Access;
 
 namespace RaftSim.Grpc;
 
@@ -27,7 +29,10 @@ public static class StateMachineEndpoints
             Http2Limits limits = kestrel.Limits.Http2;
             limits.KeepAlivePingDelay = limits.KeepAlivePingDelay == TimeSpan.MaxValue ? _pingDelay : limits.KeepAlivePingDelay;
         });
+        services.TryAddSingleton<CallMemory>();
         services.TryAddSingleton<CallGuard>();
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<IServiceMethodProvider<StateMachineService>, StateMachineMethods>());
         return services;
     }
 
@@ -41,6 +46,17 @@ public static class StateMachineEndpoints
     public static IEndpointConventionBuilder MapStateMachine(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
-        return endpoints.MapGrpcService<StateMachineService>();
+        IEndpointConventionBuilder calls = endpoints.MapGrpcService<StateMachineService>();
+        CallGuard guard = endpoints.ServiceProvider.GetRequiredService<CallGuard>();
+        calls.Add(call =>
+        {
+            // The other endpoints answer calls that do not exist, and read nothing.
+            if (call.Metadata.FirstOrDefault(static item => item is AccessRights) is AccessRights needed
+                && call.RequestDelegate is { } grpc)
+            {
+                call.RequestDelegate = context => guard.ServeAsync(context, needed, grpc);
+            }
+        });
+        return calls;
     }
 }

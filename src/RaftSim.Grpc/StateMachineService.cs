@@ -1,5 +1,7 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting;
 using RaftSim.Grpc.Protocol;
 using RaftSim.Http.Access;
@@ -8,67 +10,87 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Answers the calls of <c>state_machine.proto</c>.</summary>
+/// <summary>Answers the calls of <c>state_machine.proto</c> that <see cref="CallGuard"/> has admitted.</summary>
 /// <param name="server">The server to query.</param>
 /// <param name="guard">Determines the rights of a call's sender.</param>
+/// <param name="memory">Limits the memory of all calls.</param>
 /// <param name="host">Reports when the web server stops.</param>
-internal sealed class StateMachineService(IOperator server, CallGuard guard, IHostApplicationLifetime host)
-    : StateMachine.StateMachineBase
+internal sealed class StateMachineService(IOperator server, CallGuard guard, CallMemory memory, IHostApplicationLifetime host)
 {
-    public override async Task<ApplyReply> Apply(ApplyRequest request, ServerCallContext context) =>
-        ProtocolMap.ToMessage(await AskAsync<CommandReply>(ProtocolMap.FromMessage(request), context).ConfigureAwait(false));
+    public Task<ApplyReply> ApplyAsync(ApplyRequest request, ServerCallContext context) =>
+        AskAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
 
-    public override async Task<Protocol.QueryReply> Query(Protocol.QueryRequest request, ServerCallContext context) =>
-        ProtocolMap.ToMessage(await AskAsync<Server.QueryReply>(ProtocolMap.FromMessage(request), context).ConfigureAwait(false));
+    public Task<Protocol.QueryReply> QueryAsync(Protocol.QueryRequest request, ServerCallContext context) =>
+        AskAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
 
-    public override async Task<OpenSessionReply> OpenSession(Protocol.OpenSessionRequest request, ServerCallContext context) =>
-        ProtocolMap.ToMessage(await AskAsync<SessionReply>(ProtocolMap.FromMessage(request), context).ConfigureAwait(false));
+    public Task<OpenSessionReply> OpenAsync(Protocol.OpenSessionRequest request, ServerCallContext context) =>
+        AskAsync(ProtocolMap.FromMessage(request), static (SessionReply reply) => ProtocolMap.ToMessage(reply), context);
 
-    public override async Task<KeepSessionReply> KeepSession(Protocol.KeepSessionRequest request, ServerCallContext context)
-    {
-        await AskAsync<DoneReply>(ProtocolMap.FromMessage(request), context).ConfigureAwait(false);
-        return new();
-    }
+    public Task<KeepSessionReply> KeepAsync(Protocol.KeepSessionRequest request, ServerCallContext context) =>
+        AskAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new KeepSessionReply(), context);
 
-    public override async Task<CloseSessionReply> CloseSession(
-        Protocol.CloseSessionRequest request, ServerCallContext context)
-    {
-        await AskAsync<DoneReply>(ProtocolMap.FromMessage(request), context).ConfigureAwait(false);
-        return new();
-    }
+    public Task<CloseSessionReply> CloseAsync(Protocol.CloseSessionRequest request, ServerCallContext context) =>
+        AskAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new CloseSessionReply(), context);
 
-    public override async Task Pipeline(
-        IAsyncStreamReader<RequestBatch> requestStream, IServerStreamWriter<ReplyBatch> responseStream, ServerCallContext context)
+    public async Task PipelineAsync(
+        IAsyncStreamReader<byte[]> batches, IServerStreamWriter<ReplyBatch> replies, ServerCallContext context)
     {
         // The caller waits for the headers, so that it knows whether its first requests can have been received.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using CancellationTokenSource reading =
             CancellationTokenSource.CreateLinkedTokenSource(ending.Token, host.ApplicationStopping);
-        PipelineCall call = new(server, responseStream, ending);
+        PipelineCall call = new(server, replies, memory, ending);
         try
         {
-            while (await HasNextAsync(requestStream, reading.Token).ConfigureAwait(false))
-            {
-                // Tokens expire, so the rights are determined again for each batch.
-                AccessRights rights = await guard.RightsOfAsync(context.GetHttpContext(), server).ConfigureAwait(false);
-                await call.TakeAsync(requestStream.Current, rights).ConfigureAwait(false);
-            }
-
+            RpcException? refusal =
+                await TakeAllAsync(batches, call, context.GetHttpContext(), reading.Token).ConfigureAwait(false);
             await call.WhenAnsweredAsync().ConfigureAwait(false);
+            context.Status = refusal?.Status ?? Status.DefaultSuccess;
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             // The caller has disconnected, so there is no one to reply to.
+            await ending.CancelAsync().ConfigureAwait(false);
+            await call.WhenAnsweredAsync().ConfigureAwait(false);
+        }
+    }
+
+    // Returns why a batch was refused. The requests before it still get their replies.
+    private async Task<RpcException?> TakeAllAsync(
+        IAsyncStreamReader<byte[]> batches, PipelineCall call, HttpContext http, CancellationToken reading)
+    {
+        CallBody body = http.Features.GetRequiredFeature<CallBody>();
+        try
+        {
+            while (await HasNextAsync(batches, reading).ConfigureAwait(false))
+            {
+                body.RequireRoom();
+
+                // Tokens expire, so the rights are determined again for each batch.
+                AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
+                await call.TakeAsync(batches.Current, rights).ConfigureAwait(false);
+                body.Release();
+            }
+
+            return null;
+        }
+        catch (RpcException e)
+        {
+            return e;
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            return ProtocolMap.ToException(e);
         }
     }
 
     // An open call must not keep the web server from stopping.
-    private static async Task<bool> HasNextAsync(IAsyncStreamReader<RequestBatch> requests, CancellationToken reading)
+    private static async Task<bool> HasNextAsync(IAsyncStreamReader<byte[]> batches, CancellationToken reading)
     {
         try
         {
-            return await requests.MoveNext(reading).ConfigureAwait(false);
+            return await batches.MoveNext(reading).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -76,21 +98,21 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         }
     }
 
-    private async Task<TReply> AskAsync<TReply>(ServerRequest request, ServerCallContext context)
+    private async Task<TMessage> AskAsync<TReply, TMessage>(
+        ServerRequest request, Func<TReply, TMessage> toMessage, ServerCallContext context)
         where TReply : ServerReply
+        where TMessage : IMessage
     {
-        HttpContext http = context.GetHttpContext();
-        if (CallGuard.Denial(request, await guard.RightsOfAsync(http, server).ConfigureAwait(false)) is { } denial)
+        CallBody body = context.GetHttpContext().Features.GetRequiredFeature<CallBody>();
+        body.RequireRoom();
+        TMessage message = await server.RequestAsync(request, context.CancellationToken).ConfigureAwait(false) switch
         {
-            throw ProtocolMap.ToException(denial);
-        }
-
-        return await server.RequestAsync(request, context.CancellationToken).ConfigureAwait(false) switch
-        {
-            TReply reply => reply,
+            TReply reply => toMessage(reply),
             ErrorReply error => throw ProtocolMap.ToException(error),
             ServerReply other =>
                 throw new InvariantException($"{request.GetType().Name} is not answered by {other.GetType().Name}"),
         };
+        int bytes = message.CalculateSize();
+        return body.TryHoldReply(bytes) ? message : throw ProtocolMap.ToException(CallMemory.NoRoomFor(bytes, request.IsWrite));
     }
 }

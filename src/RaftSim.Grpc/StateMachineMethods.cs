@@ -1,0 +1,76 @@
+using System.Buffers;
+using Google.Protobuf;
+using Grpc.AspNetCore.Server.Model;
+using Grpc.Core;
+using RaftSim.Grpc.Protocol;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Grpc;
+
+/// <summary>
+/// Declares the calls of <c>state_machine.proto</c>, each with the right that it needs. The generated declarations would keep
+/// unknown fields and parse a batch at once, which can take forty times the size of a message.
+/// </summary>
+internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineService>
+{
+    private const string Service = "raftsim.v1.StateMachine";
+    private const AccessRights Read = AccessRights.OperatorRead;
+    private const AccessRights Write = AccessRights.OperatorWrite;
+
+    /// <inheritdoc/>
+    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<StateMachineService> context)
+    {
+        Add("Apply", Write, ApplyRequest.Parser, static (service, request, call) => service.ApplyAsync(request, call));
+        Add("Query", Read, QueryRequest.Parser, static (service, request, call) => service.QueryAsync(request, call));
+        Add("OpenSession", Write, OpenSessionRequest.Parser, static (service, request, call) => service.OpenAsync(request, call));
+        Add("KeepSession", Write, KeepSessionRequest.Parser, static (service, request, call) => service.KeepAsync(request, call));
+        Add("CloseSession", Write, CloseSessionRequest.Parser,
+            static (service, request, call) => service.CloseAsync(request, call));
+
+        // Each request in a pipeline needs its own right as well.
+        context.AddDuplexStreamingMethod(
+            new Method<byte[], ReplyBatch>(
+                MethodType.DuplexStreaming, Service, "Pipeline", Reading(static bytes => bytes.ToArray()), Writing<ReplyBatch>()),
+            [Read],
+            static (service, batches, replies, call) => service.PipelineAsync(batches, replies, call));
+
+        void Add<TRequest, TReply>(
+            string name,
+            AccessRights needed,
+            MessageParser<TRequest> parser,
+            UnaryServerMethod<StateMachineService, TRequest, TReply> answer)
+            where TRequest : class, IMessage<TRequest>
+            where TReply : class, IMessage
+        {
+            MessageParser<TRequest> lean = parser.WithDiscardUnknownFields(true);
+            context.AddUnaryMethod(
+                new Method<TRequest, TReply>(MethodType.Unary, Service, name, Reading(lean.ParseFrom), Writing<TReply>()),
+                [needed],
+                answer);
+        }
+    }
+
+    private static Marshaller<T> Reading<T>(Func<ReadOnlySequence<byte>, T> parse) => new(
+        static (T _, SerializationContext _) => throw new NotSupportedException("a server writes no request"),
+        message =>
+        {
+            try
+            {
+                return parse(message.PayloadAsReadOnlySequence());
+            }
+            catch (InvalidProtocolBufferException e)
+            {
+                throw ProtocolMap.ToException(e);
+            }
+        });
+
+    private static Marshaller<T> Writing<T>()
+        where T : IMessage => new(
+        static (T reply, SerializationContext output) =>
+        {
+            output.SetPayloadLength(reply.CalculateSize());
+            reply.WriteTo(output.GetBufferWriter());
+            output.Complete();
+        },
+        static (DeserializationContext _) => throw new NotSupportedException("a server reads no reply"));
+}

@@ -1,0 +1,204 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.IO.Compression;
+using System.Net;
+using Google.Protobuf;
+using Grpc.Core;
+using RaftSim.Grpc;
+using RaftSim.Grpc.Protocol;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Grpc;
+
+/// <summary>Tests what callers can make a gRPC port read and hold, with calls that a generated client would not make.</summary>
+public sealed class CallLimitTests : IDisposable
+{
+    private const string Reader = "a-reader-with-more-than-16-characters";
+    private const string Writer = "a-writer-with-more-than-16-characters";
+    private const int MessageBytesMax = 4 << 20;
+
+    private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly CancellationTokenSource _end = new(Quick.SafetyNet);
+    private readonly FakeOperator _echo = new()
+    {
+        Script = request => request is ProposeRequest command ? new CommandReply(new(1), command.Payload) : null,
+    };
+
+    public void Dispose()
+    {
+        _end.Cancel();
+        _http.Dispose();
+        _end.Dispose();
+    }
+
+    // Goal: a call without the right is refused before it has sent a message.
+    [Theory]
+    [InlineData("", "Apply Query OpenSession KeepSession CloseSession Pipeline")]
+    [InlineData("an-unknown-token", "Query Pipeline")]
+    [InlineData(Reader, "Apply OpenSession KeepSession CloseSession")]
+    public async Task A_call_is_refused_by_its_headers(string token, string methods)
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo, WithTokens);
+        foreach (string method in methods.Split(' '))
+        {
+            Assert.Equal(StatusCode.PermissionDenied, await CallAsync(port, method, token, [], isComplete: false));
+        }
+    }
+
+    // Goal: the client reports that nothing was done when its call is refused for want of a leader, who knows the tokens.
+    [Fact]
+    public async Task A_refused_call_has_done_nothing()
+    {
+        FakeOperator server = new() { Script = _ => new ErrorReply(ServerErrorKind.NoLeader, "none") };
+        await using GrpcPort port = await GrpcPort.StartAsync(server, WithTokens);
+        for (int i = 0; i < 20; i++)
+        {
+            Assert.Equal(
+                new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"),
+                await port.Remote.RequestAsync(new ProposeRequest(default), _end.Token));
+        }
+    }
+
+    // Goal: unfinished messages of callers with a token hold 64 MiB together, and a small command still passes.
+    [Theory]
+    [InlineData("Query")]
+    [InlineData("Pipeline")]
+    public async Task Unfinished_messages_are_bounded(string method)
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo, options =>
+        {
+            WithTokens(options);
+            options.Limits.RequestTimeout = Duration.Seconds(3_600);
+        });
+        byte[] unfinished = Framed(new byte[MessageBytesMax])[..^1];
+        List<Task<StatusCode>> calls =
+            [.. Enumerable.Range(0, 18).Select(_ => CallAsync(port, method, Reader, unfinished, isComplete: false))];
+        while (calls.Count > 16)
+        {
+            Task<StatusCode> ended = await Task.WhenAny(calls);
+            Assert.Equal(StatusCode.ResourceExhausted, await ended);
+            calls.Remove(ended);
+        }
+
+        await using RemoteServer remote = new(port.Url) { Token = Writer };
+        Assert.IsType<CommandReply>(await remote.RequestAsync(new ProposeRequest(new byte[100]), _end.Token));
+        await port.Client.ApplyAsync(new(), GrpcPort.TokenOf(Writer));
+        await _end.CancelAsync();
+    }
+
+    // Goal: a caller cannot keep its share of that memory by sending nothing more.
+    [Fact]
+    public async Task A_large_message_that_pauses_ends_its_call()
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(
+            _echo, options => options.Limits.RequestTimeout = Duration.Seconds(3));
+        byte[] unfinished = Framed(new byte[100_000])[..^1];
+        Assert.Equal(
+            [StatusCode.DeadlineExceeded, StatusCode.DeadlineExceeded],
+            await Task.WhenAll(
+                CallAsync(port, "Apply", "", unfinished, isComplete: false),
+                CallAsync(port, "Pipeline", "", unfinished, isComplete: false)));
+    }
+
+    // Goal: calls return their memory: more bytes than any limit pass, one command after another and many at once.
+    [Fact]
+    public async Task Memory_is_returned()
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo);
+        byte[] command = new byte[Limits.CommandBytesMax];
+        for (int round = 0; round < 7; round++)
+        {
+            ServerReply[] replies = await Task.WhenAll(
+                Enumerable.Range(0, 20).Select(_ => port.Remote.RequestAsync(new ProposeRequest(command), _end.Token)));
+            Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+            for (int i = 0; i < 10; i++)
+            {
+                await port.Client.ApplyAsync(new() { Command = UnsafeByteOperations.UnsafeWrap(command) });
+            }
+        }
+    }
+
+    // Goal: compression works, and the limit of a message applies to what it expands to.
+    [Theory]
+    [InlineData(1_000, StatusCode.OK)]
+    [InlineData(2 * MessageBytesMax, StatusCode.ResourceExhausted)]
+    public async Task A_compressed_message_has_the_same_limit(int bytes, StatusCode expected)
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo);
+        using MemoryStream compressed = new();
+        await using (GZipStream gzip = new(compressed, CompressionLevel.Fastest, leaveOpen: true))
+        {
+            new ApplyRequest { Command = UnsafeByteOperations.UnsafeWrap(new byte[bytes]) }.WriteTo(gzip);
+        }
+
+        byte[] message = Framed(compressed.ToArray());
+        message[0] = 1;
+        Assert.Equal(expected, await CallAsync(port, "Apply", "", message, isComplete: true));
+    }
+
+    // Goal: a message that is no protobuf is refused as the caller's mistake.
+    [Theory]
+    [InlineData("Apply")]
+    [InlineData("Pipeline")]
+    public async Task A_damaged_message_is_an_invalid_argument(string method)
+    {
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo);
+        Assert.Equal(StatusCode.InvalidArgument, await CallAsync(port, method, "", Framed([0x0A, 0x7F]), isComplete: true));
+    }
+
+    private static void WithTokens(OperatorApiOptions options)
+    {
+        options.Access.Enabled = true;
+        options.Access.Policies.Add("read", "operator { policy = \"read\" }");
+        options.Access.Policies.Add("write", "operator { policy = \"write\" }");
+        options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
+        options.Access.Tokens.Add(new() { Secret = Writer, Policies = { "write" } });
+    }
+
+    private static byte[] Framed(byte[] message)
+    {
+        byte[] framed = [0, 0, 0, 0, 0, .. message];
+        BinaryPrimitives.WriteInt32BigEndian(framed.AsSpan(1), message.Length);
+        return framed;
+    }
+
+    private async Task<StatusCode> CallAsync(GrpcPort port, string method, string token, byte[] body, bool isComplete)
+    {
+        using HttpRequestMessage request = new(HttpMethod.Post, $"{port.Url}/raftsim.v1.StateMachine/{method}")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Headers = { { "x-nomad-token", token }, { "grpc-encoding", body is [1, ..] ? "gzip" : "identity" } },
+            Content = new Content(body, isComplete) { Headers = { ContentType = new("application/grpc") } },
+        };
+        using HttpResponseMessage response = await _http.SendAsync(request, _end.Token);
+        string status = response.Headers.Concat(response.TrailingHeaders).Single(one => one.Key == "grpc-status").Value.Single();
+        return (StatusCode)int.Parse(status, CultureInfo.InvariantCulture);
+    }
+
+    private sealed class Content(byte[] bytes, bool isComplete) : HttpContent
+    {
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+        protected override async Task SerializeToStreamAsync(
+            Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        {
+            await stream.WriteAsync(bytes, cancellationToken);
+            await stream.FlushAsync(cancellationToken);
+            if (!isComplete)
+            {
+                await Task.Delay(Timeout.Infinite, cancellationToken);
+            }
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
+    }
+}

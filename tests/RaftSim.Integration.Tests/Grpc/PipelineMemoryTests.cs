@@ -1,0 +1,83 @@
+using Google.Protobuf;
+using Grpc.Core;
+using RaftSim.Grpc;
+using RaftSim.Grpc.Protocol;
+using RaftSim.Http.Access;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+
+namespace RaftSim.Integration.Tests.Grpc;
+
+/// <summary>Tests the memory of a pipeline whose caller does not read its replies.</summary>
+public sealed class PipelineMemoryTests : IDisposable
+{
+    private readonly CallMemory _memory = new();
+    private readonly CancellationTokenSource _ending = new(Quick.SafetyNet);
+    private readonly Caller _caller = new();
+
+    public void Dispose() => _ending.Dispose();
+
+    // Goal: a batch of two million requests is parsed only as far as they can start, and the end of the call frees all.
+    [Fact]
+    public async Task A_batch_is_parsed_as_its_requests_start()
+    {
+        PipelineCall call = new(new FakeOperator(), _caller, _memory, _ending);
+        byte[] batch = [.. Enumerable.Range(0, 4 << 20).Select(static at => (byte)(at % 2 == 0 ? 0x0A : 0))];
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Task taking = call.TakeAsync(batch, AccessRights.All);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, batch.Length);
+        Assert.NotEqual(0, _memory.Requests.Held);
+
+        await _ending.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => taking);
+        await call.WhenAnsweredAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(0, _memory.Requests.Held);
+    }
+
+    // Goal: answers that find no room are replaced by errors, so small queries cannot pile up large answers.
+    [Fact]
+    public async Task Unread_answers_are_bounded()
+    {
+        RaftSim.Server.QueryReply large = new(new(1), new byte[1_000_000]);
+        PipelineCall call = new(new FakeOperator { Script = _ => large }, _caller, _memory, _ending);
+        await call.TakeAsync(Queries(100), AccessRights.All);
+        _caller.Reads.SetResult();
+        await call.WhenAnsweredAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(67, _caller.Replies.Count(static reply => reply.Query is not null));
+        Assert.Equal(33, _caller.Replies.Count(static reply => reply.Error?.Kind == Error.Types.Kind.Busy));
+        Assert.Equal(0, _memory.Replies.Held);
+    }
+
+    // Goal: while other calls hold all memory for requests, a pipeline goes on with one request at a time.
+    [Fact]
+    public async Task A_pipeline_without_room_goes_on()
+    {
+        Assert.True(_memory.Requests.TryTake(64 << 20));
+        FakeOperator server = new() { Script = _ => new RaftSim.Server.QueryReply(new(1), default) };
+        Task taking = new PipelineCall(server, _caller, _memory, _ending).TakeAsync(Queries(10), AccessRights.All);
+        Assert.Single(server.Requests);
+        _caller.Reads.SetResult();
+        await taking.WaitAsync(Quick.SafetyNet);
+        Assert.Equal(10, _caller.Replies.Count(static reply => reply.Query is not null));
+    }
+
+    private static byte[] Queries(int count) =>
+        new RequestBatch { Requests = { Enumerable.Repeat(new Request { Query = new() }, count) } }.ToByteArray();
+
+    private sealed class Caller : IServerStreamWriter<ReplyBatch>
+    {
+        public TaskCompletionSource Reads { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public List<RaftSim.Grpc.Protocol.Reply> Replies { get; } = [];
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(ReplyBatch message) => WriteAsync(message, CancellationToken.None);
+
+        public async Task WriteAsync(ReplyBatch message, CancellationToken cancellationToken)
+        {
+            await Reads.Task.WaitAsync(cancellationToken);
+            Replies.AddRange(message.Replies);
+        }
+    }
+}
