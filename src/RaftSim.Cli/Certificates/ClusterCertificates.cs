@@ -10,7 +10,7 @@ internal static class ClusterCertificates
     /// <summary>Returns settings that name files in a folder, after making those that do not exist.</summary>
     public static TlsOptions Make(string folder, string region, DateTimeOffset now)
     {
-        Directory.CreateDirectory(folder);
+        PrivateFiles.CreateFolder(folder);
         CertificateFiles authority = new(folder, CertificateFiles.Authority);
         if (!File.Exists(authority.Certificate))
         {

@@ -78,7 +78,11 @@ internal sealed record ClusterLayout(
         // In one step: a process that is killed meanwhile leaves the former file.
         string path = Path.Combine(folder, FileName);
         string next = path + ".new";
-        File.WriteAllText(next, JsonSerializer.Serialize(this, _format) + "\n");
+        using (StreamWriter file = new(PrivateFiles.Create(next)))
+        {
+            file.Write(JsonSerializer.Serialize(this, _format) + "\n");
+        }
+
         File.Move(next, path, overwrite: true);
     }
 

@@ -64,7 +64,7 @@ internal static class SnapshotCommands
         bool isComplete = false;
         try
         {
-            await using (FileStream target = new(unfinished, FileMode.Create, FileAccess.ReadWrite, FileShare.None))
+            await using (FileStream target = PrivateFiles.Create(unfinished))
             {
                 string digest = await client.DownloadAsync(
                     Path + (parsed.GetValue(_stale) ? "?stale" : ""), target, Failure, cancellation);

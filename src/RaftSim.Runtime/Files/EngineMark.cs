@@ -79,9 +79,9 @@ internal static class EngineMark
         string path = Path.Combine(folder, FileName);
         try
         {
-            Directory.CreateDirectory(folder);
+            PrivateFiles.CreateFolder(folder);
             string unfinished = path + ".tmp";
-            using (FileStream file = File.Create(unfinished))
+            using (FileStream file = PrivateFiles.Create(unfinished))
             {
                 file.Write(head);
                 file.Flush(flushToDisk: true);

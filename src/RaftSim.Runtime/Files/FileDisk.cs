@@ -24,7 +24,7 @@ public sealed class FileDisk : IDisk, IDisposable
     private string? _lost;
     private int _isDisposed;
 
-    /// <summary>Opens the folder, and creates it if it does not exist.</summary>
+    /// <summary>Opens the folder, and creates it for its owner only if it does not exist.</summary>
     /// <param name="folder">The path of the folder.</param>
     /// <param name="completed">Receives the completions on the disk's thread. It must be quick and must not
     /// throw.</param>
@@ -113,7 +113,7 @@ public sealed class FileDisk : IDisk, IDisposable
     {
         try
         {
-            MakeFolder(folder);
+            PrivateFiles.CreateFolder(folder);
             return FolderLock.TakeAlone(folder);
         }
         catch (IOException e) when (IsInUse(e))
@@ -123,25 +123,6 @@ public sealed class FileDisk : IDisk, IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
             throw new DataFolderException(folder, "cannot be used: " + e.Message, e);
-        }
-    }
-
-    // A new folder is durable only after its parent folder was synced.
-    private static void MakeFolder(string folder)
-    {
-        Stack<string> missing = new();
-        for (string? path = folder; path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
-        {
-            missing.Push(path);
-        }
-
-        foreach (string path in missing)
-        {
-            Directory.CreateDirectory(path);
-            if (Path.GetDirectoryName(path) is { } parent)
-            {
-                FileSync.SyncFolder(parent);
-            }
         }
     }
 
@@ -226,8 +207,8 @@ public sealed class FileDisk : IDisk, IDisposable
             case DiskOpKind.List:
                 return new(op.Ticket, DiskStatus.Ok, Files: List(_folder));
             case DiskOpKind.Create:
-                _open.Add(op.File.Name, File.OpenHandle(
-                    PathOf(op.File), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
+                _open.Add(op.File.Name, PrivateFiles.OpenHandle(
+                    PathOf(op.File), FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete));
                 break;
             case DiskOpKind.Size:
                 length = RandomAccess.GetLength(Open(op.File));

@@ -19,8 +19,8 @@ internal static partial class FolderLock
     public static bool Is(string file) => string.Equals(file, Name, StringComparison.Ordinal);
 
     /// <summary>Locks a folder for one server. Throws <see cref="IOException"/> when the lock cannot be taken.</summary>
-    public static SafeFileHandle TakeAlone(string folder) => Lock(Exclusive, File.OpenHandle(
-        Path.Combine(folder, Name), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+    public static SafeFileHandle TakeAlone(string folder) =>
+        Lock(Exclusive, PrivateFiles.OpenHandle(Path.Combine(folder, Name), FileMode.OpenOrCreate, FileShare.None));
 
     /// <summary>
     /// Locks a folder against servers; <see langword="null"/> when it has no lock file, as can happen with a copied
