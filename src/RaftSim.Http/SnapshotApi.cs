@@ -32,7 +32,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
 
         CancellationToken aborted = request.Context.RequestAborted;
-        FileStream archive = TemporaryFile.Open();
+        Stream archive = TemporaryFile.Open(request.Server);
         request.Context.Response.RegisterForDisposeAsync(archive);
         try
         {
@@ -62,18 +62,18 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
 
         CancellationToken aborted = request.Context.RequestAborted;
-        FileStream archive = TemporaryFile.Open();
-        FileStream state = TemporaryFile.Open();
+        Stream archive = TemporaryFile.Open(request.Server);
+        Stream state = TemporaryFile.Open(request.Server);
         await using (archive.ConfigureAwait(false))
         await using (state.ConfigureAwait(false))
         {
-            if (await ReceiveAsync(request.Context, archive).ConfigureAwait(false) is { } failure)
-            {
-                return failure;
-            }
-
             try
             {
+                if (await ReceiveAsync(request.Context, archive).ConfigureAwait(false) is { } failure)
+                {
+                    return failure;
+                }
+
                 string digest = await DigestOfAsync(archive, aborted).ConfigureAwait(false);
                 string sent = request.Context.Request.Headers["Digest"].ToString();
                 if (sent.Length > 0 && !string.Equals(sent, digest, StringComparison.Ordinal))
@@ -93,7 +93,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
                     _ => Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(problem)),
                 };
             }
-            catch (InvalidDataException e)
+            catch (Exception e) when (e is InvalidDataException or IOException)
             {
                 return NotRestored(e.Message);
             }
@@ -103,7 +103,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
     private static Answer NotRestored(string reason) => Answer.Error(
         StatusCodes.Status500InternalServerError, "failed to restore from snapshot: " + reason);
 
-    private static async Task<string> DigestOfAsync(FileStream archive, CancellationToken cancellation)
+    private static async Task<string> DigestOfAsync(Stream archive, CancellationToken cancellation)
     {
         archive.Position = 0;
         byte[] sum = await SHA256.HashDataAsync(archive, cancellation).ConfigureAwait(false);
@@ -111,21 +111,33 @@ internal sealed class SnapshotApi(ApiCalls calls)
     }
 
     // The web server's own limit is meant for requests that are kept in memory.
-    private static async Task<Answer?> ReceiveAsync(HttpContext context, FileStream archive)
+    private static async Task<Answer?> ReceiveAsync(HttpContext context, Stream archive)
     {
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bound)
         {
             bound.MaxRequestBodySize = Limits.RestoreBytesMax;
         }
 
-        try
+        // Only a failure to read is the caller's fault.
+        byte[] buffer = new byte[1 << 16];
+        while (true)
         {
-            await context.Request.Body.CopyToAsync(archive, context.RequestAborted).ConfigureAwait(false);
-            return null;
-        }
-        catch (Exception e) when (e is IOException && !context.RequestAborted.IsCancellationRequested)
-        {
-            return Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + e.Message);
+            int read;
+            try
+            {
+                read = await context.Request.Body.ReadAsync(buffer, context.RequestAborted).ConfigureAwait(false);
+            }
+            catch (IOException e)
+            {
+                return Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + e.Message);
+            }
+
+            if (read == 0)
+            {
+                return null;
+            }
+
+            await archive.WriteAsync(buffer.AsMemory(0, read), context.RequestAborted).ConfigureAwait(false);
         }
     }
 }

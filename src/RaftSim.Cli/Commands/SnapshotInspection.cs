@@ -23,7 +23,7 @@ internal static class SnapshotInspection
     private static async Task<int> InspectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         await using FileStream archive = SnapshotCommands.Open(SnapshotCommands.FileOf(parsed, terminal));
-        await using FileStream state = TemporaryFile.Open();
+        await using Stream state = TemporaryFile.Open(server: null);
         ArchiveMeta meta;
         ArchiveContents contents;
         try

@@ -5,17 +5,42 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class TemporaryFile
 {
-    /// <summary>Creates an empty file in the system's folder for temporary files.</summary>
-    public static FileStream Open()
+    /// <summary>
+    /// Creates an empty file in the system's folder for temporary files or, if that fails, in the data folder of a server.
+    /// Without either, the content is kept in memory, and the stream throws <see cref="IOException"/> when it gets too large.
+    /// </summary>
+    /// <param name="server">The server that needs the file; <see langword="null"/> for a command.</param>
+    public static Stream Open(IOperator? server)
     {
-        string path = Path.Combine(Path.GetTempPath(), "raftsim-" + Path.GetRandomFileName());
-        FileStream file = new(path, new FileStreamOptions
+        string? dataFolder = (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
+        List<string> failures = [];
+        foreach (string folder in new[] { Path.GetTempPath(), dataFolder }.OfType<string>())
+        {
+            try
+            {
+                return OpenIn(folder);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                failures.Add(e.Message);
+            }
+        }
+
+        return new InMemory(string.Join(' ', failures));
+    }
+
+    private static FileStream OpenIn(string folder)
+    {
+        string path = Path.Combine(folder, "raftsim-" + Path.GetRandomFileName());
+        FileStream file = PrivateFiles.Open(path, new FileStreamOptions
         {
             Mode = FileMode.CreateNew,
             Access = FileAccess.ReadWrite,
             Share = FileShare.Delete,
             Options = FileOptions.Asynchronous | FileOptions.DeleteOnClose,
-            BufferSize = 1 << 16,
+
+            // With a buffer, a full disk would fail again when the file is closed.
+            BufferSize = 0,
         });
         if (!OperatingSystem.IsWindows())
         {
@@ -24,5 +49,19 @@ internal static class TemporaryFile
         }
 
         return file;
+    }
+
+    private sealed class InMemory(string whyNoFile) : MemoryStream
+    {
+        private const int BytesMax = 64 << 20;
+
+        // The stream doubles its capacity whenever a write does not fit.
+        public override int Capacity
+        {
+            get => base.Capacity;
+            set => base.Capacity = value < 2 * BytesMax
+                ? value
+                : throw new IOException($"more than {BytesMax} bytes need a temporary file; set TMPDIR to a folder. {whyNoFile}");
+        }
     }
 }

@@ -115,6 +115,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// </summary>
     public Task Completion => _completion.Task;
 
+    /// <summary>The data folder; <see langword="null"/> if the server keeps everything in memory.</summary>
+    internal string? DataFolder => _options.DataFolder;
+
     /// <summary>
     /// Opens the transport and the data folder and starts the server. Returns when the server has read its folder and
     /// takes part. Throws <see cref="ServerFailedException"/> with one clear line when a setting is invalid, the

@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary><c>meta.json</c>, which describes the content of an archive. Names and ID are those of Nomad.</summary>
-/// <param name="Version">The version of the archive: 1.</param>
+/// <param name="Version">The version of Nomad's structure: 1.</param>
 /// <param name="ID">Term, index and time, the time in milliseconds since 1970.</param>
 /// <param name="Index">The index of the last entry that the state includes.</param>
 /// <param name="Term">The term of that entry.</param>
@@ -13,6 +13,9 @@ namespace RaftSim.Runtime;
 /// <param name="StateMachine">The <see cref="IStateMachine.SnapshotName"/>.</param>
 internal sealed record ArchiveMeta(int Version, string ID, ulong Index, ulong Term, long Size, string StateMachine)
 {
+    /// <summary>The format of the archive. Those of format 1 do not name it.</summary>
+    public int Format { get; init; } = 1;
+
     /// <summary>The time when the state was saved; <see langword="null"/> if the ID does not contain it.</summary>
     [JsonIgnore]
     public DateTimeOffset? Created =>
@@ -28,5 +31,8 @@ internal sealed record ArchiveMeta(int Version, string ID, ulong Index, ulong Te
         last.Index.Value,
         last.Term.Value,
         size,
-        stateMachine);
+        stateMachine)
+    {
+        Format = SnapshotArchive.Format,
+    };
 }

@@ -27,7 +27,7 @@ internal static class OperatorSnapshot
         CancellationToken cancellation,
         long bytesMax = Limits.RestoreBytesMax)
     {
-        FileStream state = TemporaryFile.Open();
+        Stream state = TemporaryFile.Open(server);
         await using (state.ConfigureAwait(false))
         {
             ServerReply end;
@@ -114,7 +114,7 @@ internal static class OperatorSnapshot
 
     // Returns the last part, or the error that ended the copy.
     private static async Task<ServerReply> CopyAsync(
-        IOperator server, bool isStale, FileStream state, long bytesMax, CancellationToken cancellation)
+        IOperator server, bool isStale, Stream state, long bytesMax, CancellationToken cancellation)
     {
         state.SetLength(0);
         await state.WriteAsync(SnapshotArchive.Head(), cancellation).ConfigureAwait(false);

@@ -4,6 +4,8 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
@@ -14,8 +16,11 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class SnapshotArchive
 {
-    /// <summary>The version of the archive.</summary>
+    /// <summary>The version of Nomad's structure. Earlier releases refuse any other.</summary>
     public const int Version = 1;
+
+    /// <summary>The format that is written. Format 2 adds <see cref="StopsNomad"/>, which earlier releases ignore.</summary>
+    public const int Format = 2;
 
     /// <summary>The number of bytes in <c>state.bin</c> before the state itself: magic and version.</summary>
     public const int HeadBytes = 12;
@@ -25,6 +30,10 @@ internal static class SnapshotArchive
     private const string SumsName = "SHA256SUMS";
     private const int SmallBytesMax = 1 << 16;
     private const int StateVersion = 1;
+
+    // Nomad does not check whose state it restores, and a state that it cannot read ends its server for good. It expects an
+    // object in this member of meta.json, so a text makes it refuse the archive before it changes anything.
+    private const string StopsNomad = "Configuration";
 
     private static ReadOnlySpan<byte> Magic => "RTSIMSTA"u8;
 
@@ -40,7 +49,9 @@ internal static class SnapshotArchive
     /// <summary>Writes an archive. <paramref name="state"/> is all of <c>state.bin</c>, from its beginning.</summary>
     public static async Task WriteAsync(ArchiveMeta meta, Stream state, Stream archive, CancellationToken cancellation)
     {
-        byte[] metaJson = JsonSerializer.SerializeToUtf8Bytes(meta);
+        JsonNode members = JsonSerializer.SerializeToNode(meta)!;
+        members[StopsNomad] = "an archive of RaftSim, which Nomad cannot restore";
+        byte[] metaJson = JsonSerializer.SerializeToUtf8Bytes(members);
         state.Position = 0;
         byte[] stateSum = await SHA256.HashDataAsync(state, cancellation).ConfigureAwait(false);
         byte[] sums = Encoding.ASCII.GetBytes(
@@ -77,7 +88,7 @@ internal static class SnapshotArchive
         {
             throw new InvalidDataException(e.Message, e);
         }
-        catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException or ArgumentException)
+        catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException)
         {
             throw new InvalidDataException("it is no archive, or a damaged one", e);
         }
@@ -87,38 +98,42 @@ internal static class SnapshotArchive
     {
         SortedDictionary<string, byte[]> small = new(StringComparer.Ordinal);
         SortedDictionary<string, byte[]> sums = new(StringComparer.Ordinal);
-        TarReader tar = new(gzip, leaveOpen: true);
-        await using (tar.ConfigureAwait(false))
+        TarFiles tar = new(gzip);
+        while (await tar.NextAsync(cancellation).ConfigureAwait(false) is var (name, bytes))
         {
-            while (await tar.GetNextEntryAsync(copyData: false, cancellation).ConfigureAwait(false) is { } entry)
-            {
-                bool isState = entry.Name is StateName;
-                Require(isState || entry.Name is MetaName or SumsName, $"it holds the unknown file \"{entry.Name}\"");
-                Require(!sums.ContainsKey(entry.Name), $"it holds {entry.Name} twice");
-                long bytesMax = isState ? Limits.RestoreBytesMax : SmallBytesMax;
-                Require(entry.Length <= bytesMax, $"{entry.Name} has {entry.Length} bytes: at most {bytesMax} are allowed");
-                Stream target = isState ? state : new MemoryStream();
-                using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-                await CopyAsync(entry.DataStream ?? Stream.Null, target, hash, cancellation).ConfigureAwait(false);
-                sums.Add(entry.Name, hash.GetHashAndReset());
-                if (target is MemoryStream bytes && !isState)
+            bool isState = name is StateName;
+            Require(isState || name is MetaName or SumsName, $"it holds the unknown file {GoText.Quote(name)}");
+            Require(!sums.ContainsKey(name), $"it holds {name} twice");
+            long bytesMax = isState ? Limits.RestoreBytesMax : SmallBytesMax;
+            Require(bytes <= bytesMax, $"{name} has {bytes} bytes: at most {bytesMax} are allowed");
+            Stream target = isState ? state : new MemoryStream();
+            using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            await tar.ReadAsync(
+                bytes,
+                part =>
                 {
-                    small.Add(entry.Name, bytes.ToArray());
-                }
+                    hash.AppendData(part.Span);
+                    return target.WriteAsync(part, cancellation);
+                },
+                cancellation).ConfigureAwait(false);
+            sums.Add(name, hash.GetHashAndReset());
+            if (target is MemoryStream content && !isState)
+            {
+                small.Add(name, content.ToArray());
             }
         }
 
         // Reads to the end, where the checksum of the whole file is.
         Require(await CountRestAsync(gzip, cancellation).ConfigureAwait(false) <= SmallBytesMax, "more follows after its end");
-        foreach (string name in (string[])[MetaName, StateName, SumsName])
+        foreach (string needed in (string[])[MetaName, StateName, SumsName])
         {
-            Require(sums.ContainsKey(name), $"{name} is missing");
+            Require(sums.ContainsKey(needed), $"{needed} is missing");
         }
 
-        string expected = Line(sums[MetaName], MetaName) + Line(sums[StateName], StateName);
-        Require(
-            string.Equals(Encoding.ASCII.GetString(small[SumsName]), expected, StringComparison.Ordinal),
-            "the checksums do not match");
+        // Nomad writes the lines in either order.
+        (string ofMeta, string ofState) = (Line(sums[MetaName], MetaName), Line(sums[StateName], StateName));
+        string[] orders = [ofMeta + ofState, ofState + ofMeta];
+        Require(orders.Contains(Encoding.ASCII.GetString(small[SumsName]), StringComparer.Ordinal), "the checksums do not match");
         return await CheckAsync(small[MetaName], state, cancellation).ConfigureAwait(false);
     }
 
@@ -128,12 +143,17 @@ internal static class SnapshotArchive
         byte[] head = new byte[HeadBytes];
         state.Position = 0;
         int read = await state.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
-        Require(read == HeadBytes && head.AsSpan().StartsWith(Magic), "state.bin is not the state of a RaftSim cluster");
-        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(Magic.Length));
-        Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program knows {StateVersion}");
         ArchiveMeta meta = JsonSerializer.Deserialize<ArchiveMeta>(metaJson)
             ?? throw new FormatException("meta.json is empty");
+        Require(
+            read == HeadBytes && head.AsSpan().StartsWith(Magic),
+            meta is { ID: not null, StateMachine: null }
+                ? "it is an archive of Nomad, which RaftSim cannot restore"
+                : "state.bin is not the state of a RaftSim cluster");
+        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(Magic.Length));
+        Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program knows {StateVersion}");
         Require(meta.Version == Version, $"it has version {meta.Version}, but this program knows {Version}");
+        Require(meta.Format is >= 1 and <= Format, $"it has format {meta.Format}, but this program knows 1 to {Format}");
         Require(
             meta is { ID: not null, StateMachine: not null } && meta.Size == state.Length,
             "meta.json does not describe state.bin");
@@ -158,17 +178,6 @@ internal static class SnapshotArchive
             Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         };
         await tar.WriteEntryAsync(entry, cancellation).ConfigureAwait(false);
-    }
-
-    private static async Task CopyAsync(Stream source, Stream target, IncrementalHash hash, CancellationToken cancellation)
-    {
-        byte[] buffer = new byte[SmallBytesMax];
-        int read;
-        while ((read = await source.ReadAsync(buffer, cancellation).ConfigureAwait(false)) > 0)
-        {
-            hash.AppendData(buffer, 0, read);
-            await target.WriteAsync(buffer.AsMemory(0, read), cancellation).ConfigureAwait(false);
-        }
     }
 
     private static async Task<long> CountRestAsync(Stream source, CancellationToken cancellation)

@@ -1,0 +1,48 @@
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests processes that cannot create a file in the system's folder for temporary files.</summary>
+public sealed class NoTemporaryFolderTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: save, inspect and restore work. A large state passes through the data folder and leaves nothing there; a server
+    // without one refuses it with the cause.
+    [Theory]
+    [InlineData(Engines.Builtin, "--data-dir=data", "the state is of Large, but this cluster runs")]
+    [InlineData(Engines.DotNext, "--data-dir=data", "the state is of Large, but this cluster runs")]
+    [InlineData(Engines.Builtin, "--ephemeral", "more than 67108864 bytes need a temporary file; set TMPDIR to a folder.")]
+    public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
+    {
+        await using ChildServer server = Start(
+            "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage);
+        string address = (await server.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
+        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
+        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        await using ChildServer inspection = Start("operator", "snapshot", "inspect", "a.snap");
+        Assert.Equal(0, await inspection.EndAsync());
+
+        string file = Path.Combine(_folder.Path, "a.snap");
+        byte[] state = Archives.FilesOf(await File.ReadAllBytesAsync(file))["state.bin"];
+        Array.Resize(ref state, 128 << 20);
+        await File.WriteAllBytesAsync(
+            file, Archives.Of("""{"Version":1,"ID":"1","Size":134217728,"StateMachine":"Large"}"""u8.ToArray(), state));
+        Assert.Contains(
+            $"500 (failed to restore from snapshot: {aboutLarge}",
+            await InProcess.FailAsync(_folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address),
+            StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(_folder.Path, "raftsim-*", SearchOption.AllDirectories));
+    }
+
+    // A folder that does not exist stops the superuser, too.
+    private ChildServer Start(params string[] args)
+    {
+        string missing = Path.Combine(_folder.Path, "missing");
+        Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["TMPDIR"] = missing, ["TMP"] = missing };
+        return ChildServer.Start("raftsim.dll", _folder.Path, environment, args);
+    }
+}

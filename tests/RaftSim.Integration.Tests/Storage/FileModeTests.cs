@@ -1,0 +1,65 @@
+using System.Runtime.Versioning;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Storage;
+
+/// <summary>Tests that other users cannot read what servers and commands store. The usual umask, 022, would let them.</summary>
+[UnsupportedOSPlatform("windows")]
+public sealed class FileModeTests : IDisposable
+{
+    private const UnixFileMode OwnFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnFolder = OwnFile | UnixFileMode.UserExecute;
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: the data folder with its new parents, everything in it and a saved archive have the modes 700 and 600. An archive
+    // does not inherit the mode of an unfinished one.
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    public async Task What_a_cluster_stores_is_for_its_owner_only(string engine)
+    {
+        await using InProcess cluster = InProcess.Start(
+            _folder.Path, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", "new/parents/data", "--engine", engine);
+        string address = (await cluster.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "a.snap.tmp"), "left by a crash");
+        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
+
+        // A restore is followed by a snapshot.
+        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        Assert.Equal(0, await cluster.InterruptAsync());
+
+        FileSystemInfo[] all = new DirectoryInfo(_folder.Path).GetFileSystemInfos(
+            "*", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None });
+        Assert.Superset(
+            new HashSet<string>(["parents", ".lock", "log-0000000000000001.seg", "cluster.json", "a.snap"], StringComparer.Ordinal),
+            all.Select(static one => one.Name).ToHashSet(StringComparer.Ordinal));
+        Assert.Empty(OperatingSystem.IsWindows() ? [] : all
+            .Where(static one => one.UnixFileMode != (one is DirectoryInfo ? OwnFolder : OwnFile))
+            .Select(static one => one.FullName));
+    }
+
+    // Goal: a folder that its operator has made opens, and keeps its mode.
+    [Fact]
+    public void An_existing_folder_keeps_its_mode()
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            const UnixFileMode Shared = OwnFolder | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+            File.SetUnixFileMode(_folder.Path, Shared);
+            using FileDisk disk = new(_folder.Path, static _ => { });
+            Assert.Equal(Shared, File.GetUnixFileMode(_folder.Path));
+        }
+    }
+
+    // Goal: a temporary file is private in the moment in which it has a name, too.
+    [Fact]
+    public void A_temporary_file_is_for_its_owner_only()
+    {
+        using FileStream file = Assert.IsType<FileStream>(TemporaryFile.Open(server: null));
+        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(file.SafeFileHandle) == OwnFile);
+    }
+}
