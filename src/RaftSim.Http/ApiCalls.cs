@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http.Access;
@@ -26,8 +27,14 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
         try
         {
             IOperator server = given ?? context.RequestServices.GetRequiredService<IOperator>();
-            Answer result = pages.Check(context, server)
+            Answer? rejection = CheckPage(context, server);
+            Answer result = rejection
                 ?? await answer(await RequestOfAsync(context, server).ConfigureAwait(false)).ConfigureAwait(false);
+            if (rejection is null && result.Status == StatusCodes.Status403Forbidden)
+            {
+                access.LogDenial(context);
+            }
+
             await result.WriteAsync(context).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
@@ -38,7 +45,7 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
 
     /// <summary>Handles a request that every caller may send, without querying a server.</summary>
     public Task ServeFileAsync(HttpContext context, Func<HttpRequest, Answer> answer) =>
-        (pages.Check(context, given ?? context.RequestServices.GetRequiredService<IOperator>()) ?? answer(context.Request))
+        (CheckPage(context, given ?? context.RequestServices.GetRequiredService<IOperator>()) ?? answer(context.Request))
             .WriteAsync(context);
 
     /// <summary>
@@ -46,7 +53,10 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
     /// </summary>
     public async ValueTask<ApiRequest> RequestOfAsync(HttpContext context, IOperator server) =>
         new(context, server, await access.RightsOfAsync(
-            context, server, needsNone: ApiRequest.NeededBy(context) == AccessRights.None).ConfigureAwait(false));
+            context, server, ApiRequest.NeededBy(context), isChange: context.Request.Method is not "GET").ConfigureAwait(false));
+
+    /// <summary>Determines the rights of a request's sender.</summary>
+    public AccessControl Access => access;
 
     /// <summary>Whether requests need a token.</summary>
     public bool NeedTokens => access.IsEnabled;
@@ -109,4 +119,15 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
     /// <summary>Creates the reply to an invalid request.</summary>
     public static Task<Answer> BadRequest(string message) =>
         Task.FromResult(Answer.Error(StatusCodes.Status400BadRequest, message));
+
+    private Answer? CheckPage(HttpContext context, IOperator server)
+    {
+        Answer? answer = pages.Check(context, server);
+        if (answer is { Status: StatusCodes.Status403Forbidden, Body: var text })
+        {
+            access.LogDenial(context, Encoding.UTF8.GetString(text.Span));
+        }
+
+        return answer;
+    }
 }

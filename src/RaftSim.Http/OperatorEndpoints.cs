@@ -54,7 +54,7 @@ public static class OperatorEndpoints
         Map(group, "/v1/agent/", "join", membership.JoinAsync);
         Map(group, "/v1/agent/", "force-leave", membership.ForceLeaveAsync);
         Map(group, "/v1/agent/", "leave", membership.LeaveAsync);
-        MapAccess(group, new AccessApi(calls, bodies, calls.NeedTokens, TimeProvider.System));
+        MapAccess(group, new AccessCalls(calls, bodies, TimeProvider.System));
         MetricsApi metrics = new(calls, options);
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(metrics.Dispose);
         Map(group, "/v1/", "metrics", metrics.MetricsAsync);
@@ -79,15 +79,17 @@ public static class OperatorEndpoints
     private static OperatorApiOptions OptionsOf(IEndpointRouteBuilder endpoints) =>
         endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Checked() ?? new OperatorApiOptions();
 
-    private static void MapAccess(RouteGroupBuilder group, AccessApi api)
+    private static void MapAccess(RouteGroupBuilder group, AccessCalls calls)
     {
-        Map(group, "/v1/acl/", "bootstrap", api.BootstrapAsync);
-        Map(group, "/v1/acl/", "tokens", api.TokensAsync);
-        Map(group, "/v1/acl/", "token", api.NewTokenAsync);
-        Map(group, "/v1/acl/token/", "self", api.OwnTokenAsync);
-        Map(group, "/v1/acl/token/", null, api.TokenAsync);
-        Map(group, "/v1/acl/", "policies", api.PoliciesAsync);
-        Map(group, "/v1/acl/policy/", null, api.PolicyAsync);
+        TokenApi tokens = new(calls);
+        PolicyApi policies = new(calls);
+        Map(group, "/v1/acl/", "bootstrap", tokens.BootstrapAsync);
+        Map(group, "/v1/acl/", "tokens", tokens.TokensAsync);
+        Map(group, "/v1/acl/", "token", tokens.NewTokenAsync);
+        Map(group, "/v1/acl/token/", "self", tokens.OwnTokenAsync);
+        Map(group, "/v1/acl/token/", null, tokens.TokenAsync);
+        Map(group, "/v1/acl/", "policies", policies.PoliciesAsync);
+        Map(group, "/v1/acl/policy/", null, policies.PolicyAsync);
     }
 
     private static void MapAgent(RouteGroupBuilder group, AgentApi api)
@@ -127,7 +129,8 @@ public static class OperatorEndpoints
         group.Map(pattern, handler).WithDisplayName(folder + (name ?? "*")).WithMetadata(EndpointAccess.Of(folder + name));
     }
 
+    // The target is relative, because a proxy may serve all of this below a prefix.
     private static Answer Unmapped(HttpRequest request) => request.Path.Value is "/"
-        ? Answer.Redirect("/ui/" + (request.QueryString.Value is { Length: > 1 } query ? query : ""))
+        ? Answer.Redirect("ui/" + (request.QueryString.Value is { Length: > 1 } query ? query : ""))
         : Answer.Empty(StatusCodes.Status404NotFound);
 }

@@ -1,6 +1,9 @@
 using System.Net;
 using System.Net.NetworkInformation;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using RaftSim.Http.Access;
 using RaftSim.Runtime;
 
 namespace RaftSim.Http;
@@ -47,9 +50,9 @@ internal sealed class PageGuard
 
         // A page can point its own host name at this server (DNS rebinding). Its origin then matches, but the name does
         // not belong to this server.
-        if (!IsOwnHost(request.Host.Host, server))
+        if (!IsOwnHost(request.Host.Host, server) && !IsInCertificate(context))
         {
-            return Forbidden($"host \"{request.Host.Host}\" is not an address or name of this server");
+            return Forbidden($"host {UserText.Shown(request.Host.Host)} is not an address or name of this server");
         }
 
         if (_origins.Contains(origin))
@@ -60,7 +63,7 @@ internal sealed class PageGuard
         return IsSameOrigin(request, origin)
             ? null
             : Forbidden(origin.Length > 0
-                ? $"origin \"{origin}\" is not allowed to use this API"
+                ? $"origin {UserText.Shown(origin)} is not allowed to use this API"
                 : "pages of other origins are not allowed to use this API");
     }
 
@@ -101,6 +104,12 @@ internal sealed class PageGuard
         || string.Equals(host, server.Name, StringComparison.OrdinalIgnoreCase)
         || (server is ServerHost { Address.Value: { } address }
             && address.StartsWith($"{host}:", StringComparison.OrdinalIgnoreCase));
+
+    // The certificate of this connection, so that a renewed one counts, and so does that of a program's own web server.
+    private static bool IsInCertificate(HttpContext context) =>
+        context.Features.Get<ISslStreamFeature>()?.SslStream.LocalCertificate is X509Certificate2 own
+        && Uri.CheckHostName(context.Request.Host.Host) == UriHostNameType.Dns
+        && own.MatchesHostname(context.Request.Host.Host, allowWildcards: true, allowCommonName: false);
 
     private static Answer? Admit(HttpContext context, string origin)
     {

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace RaftSim.Http.Access;
 
@@ -7,60 +9,94 @@ namespace RaftSim.Http.Access;
 /// </summary>
 internal static class AccessBodies
 {
-    /// <summary>
-    /// Writes a token. Only the reply that creates the token contains its secret, because the cluster does not store
-    /// it.
-    /// </summary>
-    public static void Token(
-        NomadJson json, string accessor, StoredToken token, LogIndex created, LogIndex modified, string secret)
+    /// <summary>Writes a token.</summary>
+    /// <param name="json">The reply.</param>
+    /// <param name="stored">The token.</param>
+    /// <param name="secret">
+    /// Its secret if it is new or the caller has sent it, or else an empty text: the cluster does not store it.
+    /// <see langword="null"/> for the short form in lists.
+    /// </param>
+    public static void Token(NomadJson json, Stored<StoredToken> stored, string? secret)
     {
+        StoredToken token = stored.What;
+        string type = token.IsManagement ? "management" : "client";
+        string ttl = token.TtlNanos is > 0 and { } nanos ? new Duration(nanos).ToString() : "";
+        string? hash = token.Hash.Length > 0 ? HashOf([token.Name, type, .. token.Policies]) : null;
+        IReadOnlyList<string>? policies = token.Policies.Count > 0 ? token.Policies : null;
+        (string Name, Action<string> Write)[] members =
+        [
+            ("ExpirationTTL", name => json.Text(name, ttl)),
+            ("AccessorID", name => json.Text(name, stored.Name)),
+            ("SecretID", name => json.Text(name, secret!)),
+            ("Name", name => json.Text(name, token.Name)),
+            ("Type", name => json.Text(name, type)),
+            ("Policies", name => Optional(json, name, policies, all => json.Array(all, json.Text))),
+            ("Roles", name => Optional<string>(json, name, null, json.Text)),
+            ("Global", name => json.Bool(name, token.IsGlobal)),
+            ("Hash", name => Optional(json, name, hash, json.Text)),
+            ("CreateTime", name => json.Text(name, TextOf(token.CreateTime))),
+            ("ExpirationTime", name => Optional(json, name, token.ExpirationTime is { } end ? TextOf(end) : null, json.Text)),
+            ("CreateIndex", name => json.Number(name, stored.CreateIndex.Value)),
+            ("ModifyIndex", name => json.Number(name, stored.ModifyIndex.Value)),
+        ];
+
+        // Nomad sorts the members only in the short form.
         json.BeginObject();
-        json.Text("AccessorID", accessor);
-        json.Number("CreateIndex", created.Value);
-        json.Text("CreateTime", TextOf(token.CreateTime));
-        json.Name("ExpirationTime");
-        if (token.ExpirationTime is { } end)
+        foreach ((string name, Action<string> write) in secret is not null ? members.AsEnumerable() : members
+            .Where(static member => member.Name is not ("ExpirationTTL" or "SecretID"))
+            .OrderBy(static member => member.Name, StringComparer.Ordinal))
         {
-            json.Text(TextOf(end));
+            write(name);
         }
-        else
+
+        json.EndObject();
+    }
+
+    /// <summary>Writes a policy. A list of policies leaves out their rules.</summary>
+    public static void Policy(NomadJson json, Stored<StoredPolicy> stored, bool hasRules)
+    {
+        StoredPolicy policy = stored.What;
+        string rules = policy.Text ?? policy.Rules;
+        json.BeginObject();
+        json.Number("CreateIndex", stored.CreateIndex.Value);
+        json.Text("Description", policy.Description);
+        json.Text("Hash", HashOf([stored.Name, policy.Description, rules, policy.Job?.ToString() ?? ""]));
+        Optional(json, "JobACL", policy.Job, job =>
+        {
+            json.BeginObject();
+            json.Text("Group", job.Group);
+            json.Text("JobID", job.JobID);
+            json.Text("Namespace", job.Namespace);
+            json.Text("Task", job.Task);
+            json.EndObject();
+        });
+        json.Number("ModifyIndex", stored.ModifyIndex.Value);
+        json.Text("Name", stored.Name);
+        if (hasRules)
+        {
+            json.Text("Rules", rules);
+        }
+
+        json.EndObject();
+    }
+
+    private static void Optional<T>(NomadJson json, string name, T? value, Action<T> write)
+        where T : class
+    {
+        json.Name(name);
+        if (value is null)
         {
             json.Null();
         }
-
-        json.Bool("Global", token.IsGlobal);
-        json.Text("Hash", Convert.ToBase64String(token.Hash));
-        json.Number("ModifyIndex", modified.Value);
-        json.Text("Name", token.Name);
-        json.Name("Policies");
-        json.Array(token.Policies, json.Text);
-        json.Name("Roles");
-        json.BeginArray();
-        json.EndArray();
-        json.Text("SecretID", secret);
-        json.Text("Type", token.IsManagement ? "management" : "client");
-        json.EndObject();
-    }
-
-    /// <summary>Writes a token of the cluster, with its secret if the caller has sent it.</summary>
-    public static void Token(NomadJson json, Stored<StoredToken> token, string secret = "") =>
-        Token(json, token.Name, token.What, token.Record.CreateIndex, token.Record.ModifyIndex, secret);
-
-    /// <summary>Writes a policy. A list of policies leaves out their rules.</summary>
-    public static void Policy(NomadJson json, Stored<StoredPolicy> policy, bool hasRules)
-    {
-        json.BeginObject();
-        json.Number("CreateIndex", policy.Record.CreateIndex.Value);
-        json.Text("Description", policy.What.Description);
-        json.Number("ModifyIndex", policy.Record.ModifyIndex.Value);
-        json.Text("Name", policy.Name);
-        if (hasRules)
+        else
         {
-            json.Text("Rules", policy.What.Rules);
+            write(value);
         }
-
-        json.EndObject();
     }
+
+    // Changes with the content, so that clients can tell whether it has changed.
+    private static string HashOf(string[] parts) =>
+        Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))));
 
     private static string TextOf(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.FFFFFFF", CultureInfo.InvariantCulture) + "Z";

@@ -1,5 +1,5 @@
-using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
+using RaftSim.Http.Access.Policies;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -13,51 +13,13 @@ namespace RaftSim.Http.Access;
 /// <param name="time">The clock by which tokens expire.</param>
 internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 {
-    private readonly AccessSettings _settings = new(options);
-    private KnownAccess _known = KnownAccess.None;
+    private readonly AccessLog _log = new(time);
+    private volatile AccessCopy? _copy;
 
     /// <summary>Whether requests need a token.</summary>
     public bool IsEnabled => options.Enabled;
 
-    private AccessSettings Settings => options.Replaced ?? _settings;
-
-    /// <summary>Returns the rights of the sender, which are all rights if access control is off.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="server">The server that is asked.</param>
-    /// <param name="needsNone">Whether anybody may make the request, so that it must not wait for a leader.</param>
-    public async ValueTask<AccessRights> RightsOfAsync(HttpContext context, IOperator server, bool needsNone = false)
-    {
-        if (!options.Enabled)
-        {
-            return AccessRights.All;
-        }
-
-        string secret = SecretOf(context.Request.Headers);
-        byte[] hash = AccessSettings.HashOf(secret);
-        KnownToken? own = secret.Length == 0 ? null : Find(hash, Settings.Tokens);
-        if (own is { IsManagement: true } && !HasExpired(own))
-        {
-            return AccessRights.All;
-        }
-
-        if (await AskAsync(server, needsNone, context.RequestAborted).ConfigureAwait(false) is not { } cluster)
-        {
-            return AccessRights.NotKnown;
-        }
-
-        if (secret.Length == 0)
-        {
-            return RightsOf([AccessSettings.Anonymous], cluster);
-        }
-
-        KnownToken? token = Find(hash, cluster.Tokens) ?? own;
-        if (token is null || HasExpired(token))
-        {
-            return AccessRights.None;
-        }
-
-        return token.IsManagement ? AccessRights.All : RightsOf(token.Policies, cluster);
-    }
+    private AccessSettings Settings { get => options.Replaced ?? field; } = new(options);
 
     /// <summary>
     /// Returns why a request with these rights must not continue; <see langword="null"/> if it has those that it needs.
@@ -74,8 +36,6 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
             : new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
     }
 
-    private bool HasExpired(KnownToken token) => token.ExpirationTime <= time.GetUtcNow();
-
     /// <summary>Returns the secret of the token in a request, or an empty text if it has no token.</summary>
     public static string SecretOf(IHeaderDictionary headers)
     {
@@ -90,77 +50,82 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         return words.Length > 1 && string.Equals(words[0], "Bearer", StringComparison.OrdinalIgnoreCase) ? words[1] : "";
     }
 
-    // Uses the records of the queried server, so that a cluster without a leader still answers. Reads them again only if they
-    // have changed. The first time it asks the leader: after a restart, a server has only those of its last snapshot until it
-    // learns what is committed. Returns null if there is no answer then.
-    private async ValueTask<KnownAccess?> AskAsync(IOperator server, bool needsNone, CancellationToken cancellation)
+    /// <summary>
+    /// Returns the rights of the sender, which are all rights if access control is off. The server's own records decide, so that
+    /// a cluster without a leader still answers. A follower asks its leader before it denies a request, because the token may be
+    /// new.
+    /// </summary>
+    /// <param name="context">The request.</param>
+    /// <param name="server">The server that is asked.</param>
+    /// <param name="needed">The rights that the request needs. Without any, it never waits for a leader.</param>
+    /// <param name="isChange">Whether a follower also asks before it allows the request: the token may just have ended.</param>
+    public async ValueTask<AccessRights> RightsOfAsync(
+        HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead, bool isChange = false)
     {
-        KnownAccess known = _known;
-        bool isKnown = ReferenceEquals(known.Server, server);
-
-        // The server publishes this index before it answers the caller that wrote the records. So most requests need no answer
-        // of the server's loop.
-        if (isKnown && server is ServerHost { Status: { IsStarted: true } status } && status.RecordsIndex <= known.Index)
+        if (Identify(context, KnownAccess.None) is { Rights: AccessRights.All })
         {
-            return known;
+            return AccessRights.All;
         }
 
-        GetRecordsRequest request = new(AccessRecords.Prefix, Stale: isKnown || needsNone)
+        AccessCopy copy = CopyOf(server);
+        await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
+        Caller caller = Identify(context, copy.Known);
+        if (needed == AccessRights.None || (copy.IsComplete && caller.Has(needed) && !isChange))
         {
-            Known = isKnown ? known.Index : LogIndex.Zero,
-        };
-        if (await server.RequestAsync(request, cancellation).ConfigureAwait(false) is not RecordsReply reply)
-        {
-            return isKnown ? known : null;
+            return caller.Rights;
         }
 
-        if (reply.Records is not { } records || (isKnown && reply.Index <= known.Index))
-        {
-            return known;
-        }
-
-        known = KnownAccess.Of(server, reply.Index, records);
-        _known = request.Stale && !isKnown ? _known : known;
-        return known;
+        await copy.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
+        return copy.IsComplete ? Identify(context, copy.Known).Rights : AccessRights.NotKnown;
     }
 
-    private AccessRights RightsOf(IEnumerable<string> policies, KnownAccess cluster)
+    /// <summary>Returns the copy of a server's tokens and policies.</summary>
+    public AccessCopy CopyOf(IOperator server) =>
+        _copy is { } copy && ReferenceEquals(copy.Server, server) ? copy : _copy = new(server, time);
+
+    /// <summary>Returns the sender of a request by the settings and by these tokens and policies of the cluster.</summary>
+    public Caller Identify(HttpContext context, KnownAccess cluster)
     {
+        if (!options.Enabled)
+        {
+            return Caller.Unchecked;
+        }
+
+        AccessSettings settings = Settings;
+        foreach (string problem in settings.TakeWarnings())
+        {
+            AccessLog.Outdated(context, problem);
+        }
+
+        Stored<StoredToken>? token = Find(SecretOf(context.Request.Headers), settings, cluster);
+        if (token is null || token.What.ExpirationTime <= time.GetUtcNow())
+        {
+            return new(token, AccessRights.None);
+        }
+
         PolicyRules rules = default;
-        foreach (string name in policies)
+        foreach (string name in token.What.Policies)
         {
-            rules = rules.With(Settings.Policies.GetValueOrDefault(name)).With(cluster.Policies.GetValueOrDefault(name));
+            rules = rules.With(settings.Policies.GetValueOrDefault(name)).With(cluster.Rules.GetValueOrDefault(name));
         }
 
-        return rules.Rights;
+        return new(token, token.What.IsManagement ? AccessRights.All : rules.Rights | AccessRights.Valid);
     }
 
-    // Compares all tokens, each in constant time, so that the duration reveals nothing about any of them.
-    private static KnownToken? Find(byte[] hash, IEnumerable<KnownToken> tokens)
+    /// <summary>Logs that a request was denied.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="reason">Why; <see langword="null"/> if it is because of the token.</param>
+    public void LogDenial(HttpContext context, string? reason = null) =>
+        _log.Denied(context, reason ?? Identify(context, _copy?.Known ?? KnownAccess.None).Describe());
+
+    private static Stored<StoredToken>? Find(string secret, AccessSettings settings, KnownAccess cluster)
     {
-        KnownToken? found = null;
-        foreach (KnownToken token in tokens)
+        if (secret.Length == 0)
         {
-            found = CryptographicOperations.FixedTimeEquals(token.Hash, hash) ? token : found;
+            return Caller.Anonymous;
         }
 
-        return found;
-    }
-
-    // The tokens and policies of a cluster, which are read once after each change.
-    private sealed record KnownAccess(
-        IOperator? Server, LogIndex Index, IReadOnlyDictionary<string, PolicyRules> Policies, IReadOnlyList<KnownToken> Tokens)
-    {
-        public static readonly KnownAccess None = Of(null, LogIndex.Zero, []);
-
-        public static KnownAccess Of(IOperator? server, LogIndex index, IReadOnlyList<ClusterRecord> records) => new(
-            server,
-            index,
-            AccessRecords.Policies(records).ToDictionary(
-                static policy => policy.Name, static policy => PolicyRules.Read(policy.What.Rules), StringComparer.Ordinal),
-            [
-                .. AccessRecords.Tokens(records).Select(static token => new KnownToken(
-                    token.What.Hash, token.What.IsManagement, token.What.Policies, token.What.ExpirationTime)),
-            ]);
+        byte[] hash = AccessSettings.HashOf(secret);
+        return cluster.Find(hash) ?? settings.Find(hash);
     }
 }

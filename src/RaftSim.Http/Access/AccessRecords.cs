@@ -1,10 +1,35 @@
+using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftSim.Http.Access.Policies;
 using RaftSim.Server;
 
 namespace RaftSim.Http.Access;
 
 /// <summary>A policy as the cluster stores it.</summary>
-internal sealed record StoredPolicy(string Description, string Rules);
+/// <param name="Description">Its description.</param>
+/// <param name="Rules">Its rules in the form that every version reads: <see cref="OldPolicyText"/>.</param>
+/// <param name="Text">The rules as they were written, if that form cannot express them.</param>
+/// <param name="Job">The job that it is for, which has no effect here.</param>
+internal sealed record StoredPolicy(string Description, string Rules, string? Text = null, PolicyJob? Job = null)
+{
+    /// <summary>
+    /// Creates a policy that servers of older versions enforce, too. Throws <see cref="FormatException"/> if it is invalid.
+    /// </summary>
+    public static StoredPolicy Of(string description, string text, PolicyJob? job)
+    {
+        PolicyRules rules = PolicyText.Read(text);
+        return OldPolicyText.Read(text) == rules
+            ? new(description, text, null, job)
+            : new(description, OldPolicyText.Write(rules), text, job);
+    }
+
+    /// <summary>Returns what the policy allows and denies.</summary>
+    public PolicyRules ReadRules() => Text is null ? OldPolicyText.Read(Rules) ?? default : PolicyText.Read(Text);
+}
+
+/// <summary>The job, group and task that a policy is for.</summary>
+internal sealed record PolicyJob(string Namespace, string JobID, string Group, string Task);
 
 /// <summary>A token as the cluster stores it: with the hash of its secret instead of the secret.</summary>
 internal sealed record StoredToken(
@@ -14,14 +39,21 @@ internal sealed record StoredToken(
     IReadOnlyList<string> Policies,
     bool IsGlobal,
     DateTimeOffset CreateTime,
-    DateTimeOffset? ExpirationTime);
+    DateTimeOffset? ExpirationTime)
+{
+    /// <summary>
+    /// The lifetime that was asked for, in nanoseconds. It is 0 for none, and <see langword="null"/> if version 0.1 wrote the token.
+    /// </summary>
+    public long? TtlNanos { get; init; }
+}
 
-/// <summary>A policy or a token together with its record.</summary>
+/// <summary>A policy or a token with its name and indexes.</summary>
 /// <typeparam name="T">The type of the policy or token.</typeparam>
 /// <param name="Name">The name of the policy, or the accessor of the token.</param>
 /// <param name="What">The policy or the token.</param>
-/// <param name="Record">Its record.</param>
-internal sealed record Stored<T>(string Name, T What, ClusterRecord Record);
+/// <param name="CreateIndex">The index of the entry that created it; 0 if the cluster does not store it.</param>
+/// <param name="ModifyIndex">The index of the entry that last wrote it.</param>
+internal sealed record Stored<T>(string Name, T What, LogIndex CreateIndex = default, LogIndex ModifyIndex = default);
 
 /// <summary>Converts policies and tokens to records of the cluster, and back.</summary>
 internal static class AccessRecords
@@ -29,29 +61,31 @@ internal static class AccessRecords
     /// <summary>The prefix of all their names.</summary>
     public const string Prefix = "acl/";
 
-    private const string PolicyPrefix = Prefix + "policy/";
-    private const string TokenPrefix = Prefix + "token/";
+    /// <summary>The prefix of a policy's name.</summary>
+    public const string PolicyPrefix = Prefix + "policy/";
 
-    /// <summary>Returns the name of a policy's record.</summary>
-    public static string NameOfPolicy(string policy) => PolicyPrefix + policy;
+    /// <summary>The prefix of a token's accessor.</summary>
+    public const string TokenPrefix = Prefix + "token/";
 
-    /// <summary>Returns the name of a token's record, which contains its accessor.</summary>
-    public static string NameOfToken(string accessor) => TokenPrefix + accessor;
+    /// <summary>An empty record that is written whenever a policy is deleted. Its index dates the list of policies.</summary>
+    public const string PolicyDeleted = Prefix + "deleted/policy";
 
-    /// <summary>Returns the policies among the records, by name.</summary>
-    public static IEnumerable<Stored<StoredPolicy>> Policies(IEnumerable<ClusterRecord> records) =>
-        Of<StoredPolicy>(records, PolicyPrefix);
+    /// <summary>The same for tokens.</summary>
+    public const string TokenDeleted = Prefix + "deleted/token";
 
-    /// <summary>Returns the tokens among the records, by accessor.</summary>
-    public static IEnumerable<Stored<StoredToken>> Tokens(IEnumerable<ClusterRecord> records) =>
-        Of<StoredToken>(records, TokenPrefix);
+    // The default escapes each quote with six bytes, for web pages. No record is part of one.
+    private static readonly JsonSerializerOptions _json = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    };
 
     /// <summary>Returns the value of a record.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
-    public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what);
+    public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, _json);
 
-    private static IEnumerable<Stored<T>> Of<T>(IEnumerable<ClusterRecord> records, string prefix) =>
-        from record in records
-        where record.Name.StartsWith(prefix, StringComparison.Ordinal)
-        select new Stored<T>(record.Name[prefix.Length..], JsonSerializer.Deserialize<T>(record.Value.Span)!, record);
+    /// <summary>Reads a record whose name starts with the prefix.</summary>
+    /// <typeparam name="T">The type of the content.</typeparam>
+    public static Stored<T> Read<T>(ClusterRecord record, string prefix) => new(
+        record.Name[prefix.Length..], JsonSerializer.Deserialize<T>(record.Value.Span)!, record.CreateIndex, record.ModifyIndex);
 }

@@ -38,6 +38,9 @@ internal enum AccessRights
     /// </summary>
     NotKnown = 256,
 
+    /// <summary>Reads its own token and policies. Every request has this right, unless its token is unknown or expired.</summary>
+    Valid = 512,
+
     /// <summary>All rights, which a management token has.</summary>
-    All = OperatorRead | OperatorWrite | SnapshotSave | NodeRead | NodeWrite | AgentRead | AgentWrite | Management,
+    All = OperatorRead | OperatorWrite | SnapshotSave | NodeRead | NodeWrite | AgentRead | AgentWrite | Management | Valid,
 }

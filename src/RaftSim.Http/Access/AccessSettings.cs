@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using RaftSim.Http.Access.Policies;
 
 namespace RaftSim.Http.Access;
 
@@ -13,8 +14,9 @@ internal sealed class AccessSettings
     private const int SecretLengthMin = 16;
 
     private readonly SortedDictionary<string, PolicyRules> _policies = new(StringComparer.Ordinal);
-    private readonly List<KnownToken> _tokens = [];
+    private readonly Dictionary<string, Stored<StoredToken>> _tokens = new(StringComparer.Ordinal);
     private readonly List<string> _problems = [];
+    private string[] _warnings = [];
 
     public AccessSettings(AccessOptions options)
     {
@@ -22,18 +24,28 @@ internal sealed class AccessSettings
         {
             try
             {
-                _policies.Add(name, PolicyRules.Read(text));
+                _policies.Add(name, PolicyText.Read(text));
             }
             catch (FormatException e)
             {
-                _problems.Add($"policy \"{name}\": {e.Message}");
+                // A file that version 0.1 accepted must not keep an upgraded server from starting.
+                string problem = $"policy {UserText.Shown(name)}: {e.Message}";
+                if (OldPolicyText.Read(text) is { } rules)
+                {
+                    _policies.Add(name, rules);
+                    _warnings = [.. _warnings, problem];
+                }
+                else
+                {
+                    _problems.Add(problem);
+                }
             }
         }
 
         for (int i = 0; i < options.Tokens.Count; i++)
         {
             string name = options.Tokens[i].Name;
-            Add(options.Tokens[i], name.Length > 0 ? $"token \"{name}\"" : $"token {i + 1}", options);
+            Add(options.Tokens[i], name.Length > 0 ? $"token {UserText.Shown(name)}" : $"token {i + 1}", options);
         }
     }
 
@@ -43,11 +55,14 @@ internal sealed class AccessSettings
     /// <summary>The rules of each policy by its name.</summary>
     public IReadOnlyDictionary<string, PolicyRules> Policies => _policies;
 
-    /// <summary>The tokens.</summary>
-    public IReadOnlyList<KnownToken> Tokens => _tokens;
-
     /// <summary>Returns the hash that identifies a secret.</summary>
     public static byte[] HashOf(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
+
+    /// <summary>Returns the token with this hash of a secret. It has no accessor.</summary>
+    public Stored<StoredToken>? Find(byte[] hash) => _tokens.GetValueOrDefault(Convert.ToHexString(hash));
+
+    /// <summary>Returns the problems of the policies that only version 0.1 accepts, to the first caller.</summary>
+    public string[] TakeWarnings() => _warnings.Length == 0 ? [] : Interlocked.Exchange(ref _warnings, []);
 
     private void Add(AccessToken token, string what, AccessOptions options)
     {
@@ -72,7 +87,7 @@ internal sealed class AccessSettings
 
         if (token.Policies.FirstOrDefault(name => !options.Policies.ContainsKey(name)) is { } unknown)
         {
-            _problems.Add($"{what}: there is no policy \"{unknown}\"");
+            _problems.Add($"{what}: there is no policy {UserText.Shown(unknown)}");
             return;
         }
 
@@ -83,14 +98,7 @@ internal sealed class AccessSettings
         }
 
         byte[] hash = token.Secret.Length > 0 ? HashOf(token.Secret) : Convert.FromHexString(token.SecretSha256);
-        _tokens.Add(new(hash, token.IsManagement, [.. token.Policies], token.ExpirationTime));
+        _tokens[Convert.ToHexString(hash)] = new(
+            "", new(hash, token.Name, token.IsManagement, [.. token.Policies], false, default, token.ExpirationTime));
     }
 }
-
-/// <summary>A token as servers store it.</summary>
-/// <param name="Hash">The SHA-256 of its secret.</param>
-/// <param name="IsManagement">Whether the token allows everything.</param>
-/// <param name="Policies">The names of its policies.</param>
-/// <param name="ExpirationTime">The time when the token expires, or <see langword="null"/> if it never does.</param>
-internal sealed record KnownToken(
-    byte[] Hash, bool IsManagement, IReadOnlyList<string> Policies, DateTimeOffset? ExpirationTime);

@@ -35,7 +35,8 @@ internal sealed class PageFiles(ApiCalls calls)
         string name = path[(path.LastIndexOf(Folder, StringComparison.Ordinal) + Folder.Length)..];
         if (name.Length == 0)
         {
-            return Answer.Redirect($"{request.PathBase}{path}/{request.QueryString}");
+            // Relative, because a proxy may serve the page below a prefix that it does not pass on.
+            return Answer.Redirect($"ui/{request.QueryString}");
         }
 
         name = name is "/" ? "index.html" : name[1..];

@@ -44,6 +44,9 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
     private async Task StreamAsync(ApiRequest request, HttpResponse response, CancellationToken gone)
     {
         response.Headers.CacheControl = "no-store";
+
+        // Otherwise nginx holds the events back until they fill its buffer.
+        response.Headers["X-Accel-Buffering"] = "no";
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(gone, stopping);
         int? past = null;
         byte[] access = [];

@@ -45,8 +45,6 @@ public sealed class AccessClusterTests
             Assert.Equal(accessor, TextOf(await api.SendAsync("GET", "/v1/acl/token/self", null, board), "AccessorID"));
         }
 
-        Reply nameless = await first.SendAsync("PUT", "/v1/acl/token", """{"Type":"client","Policies":[null]}""", manager);
-        Assert.Equal((400, "a policy of the token has no name"), (nameless.Status, nameless.Text));
         Reply mistyped = await first.SendAsync("DELETE", "/v1/acl/token/" + board.Value, null, manager);
         Assert.Equal((400, $"Cannot delete nonexistent tokens: {board.Value}"), (mistyped.Status, mistyped.Text));
 

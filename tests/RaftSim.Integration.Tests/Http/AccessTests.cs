@@ -23,7 +23,7 @@ public sealed class AccessTests
             ?
             [
                 "/v1/status/leader", "/v1/status/peers", "/v1/agent/health", "/v1/regions", "/v1/metrics", "/v1/acl/token/self",
-                "/v1/openapi.json",
+                "/v1/acl/policies", "/v1/openapi.json",
             ]
             : ["/v1/acl/bootstrap", "/v1/agent/join"];
         AccessToken manager = new() { Secret = Secret, IsManagement = true };
@@ -32,7 +32,7 @@ public sealed class AccessTests
         Assert.True(routes.Length > 15, string.Join(' ', routes));
         foreach (string route in routes.Except(open, StringComparer.Ordinal))
         {
-            string path = $"{route}?id={FakeOperator.IdOf(0)}&node=s1";
+            string path = $"{route.Replace('*', 'x')}?id={FakeOperator.IdOf(0)}&node=s1";
             string? body = method is "PUT" ? "{}" : null;
             Reply allowed = await api.SendAsync(method, path, body, ("X-Nomad-Token", Secret));
             Reply refused = await api.SendAsync(method, path, body);
@@ -158,10 +158,11 @@ public sealed class AccessTests
     // Goal: an error in a policy is reported in one line that names the policy and the rule.
     [Theory]
     [InlineData("operator { policy = \"reed\" }", "operator: policy \"reed\" must be read, write or deny")]
-    [InlineData("operator {}", "operator: policy \"\" must be read, write or deny")]
+    [InlineData("node {}", "node: policy \"\" must be read, write or deny")]
     [InlineData("operator {\n policy \"read\" }", "line 2: expected '{', found '}'")]
     [InlineData("operator { policy = \"read\"", "line 1: expected a name, found the end")]
-    [InlineData("operator { capabilities = [\"save\"] }", "operator: capability \"save\" must be snapshot-save")]
+    [InlineData("operator { capabilities = [\"save\"] }", "operator: capability \"save\" must be one of deny, "
+        + "snapshot-save, license-read, keyring-read, keyring-rotate, keyring-delete")]
     public void A_wrong_policy_is_named(string rules, string rule)
     {
         OperatorApiOptions options = new();

@@ -24,6 +24,9 @@ internal sealed class ApiServer : IAsyncDisposable
     /// <summary>The client for requests to this host.</summary>
     public HttpClient Client { get; }
 
+    /// <summary>The services of the web host.</summary>
+    public IServiceProvider Services => _app.Services;
+
     /// <summary>The paths of all routes, as their endpoints name them.</summary>
     public IEnumerable<string> Routes => _app.Services.GetRequiredService<EndpointDataSource>().Endpoints
         .Select(static endpoint => endpoint.DisplayName!)

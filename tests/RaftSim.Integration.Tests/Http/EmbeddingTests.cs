@@ -96,7 +96,7 @@ public sealed class EmbeddingTests
             new FakeOperator(), app => app.MapGroup("/nomad").MapOperatorPage());
         using HttpClient client = app.GetTestClient();
         using HttpResponseMessage lead = await client.GetAsync("/nomad/ui");
-        Assert.Equal("/nomad/ui/", lead.Headers.Location?.ToString());
+        Assert.Equal("ui/", lead.Headers.Location?.ToString());
         Assert.Contains("main.js", await client.GetStringAsync("/nomad/ui/"), StringComparison.Ordinal);
         Assert.StartsWith("{\"Access\":", await client.GetStringAsync("/nomad/ui/state"), StringComparison.Ordinal);
         using HttpResponseMessage bare = await client.GetAsync("/ui/");

@@ -97,9 +97,9 @@ public sealed class MethodAndPathTests
 
     // Goal: the root redirects to the user interface and keeps the query unchanged.
     [Theory]
-    [InlineData("/", "/ui/")]
-    [InlineData("/?", "/ui/")]
-    [InlineData("/?a=b%20c&d", "/ui/?a=b%20c&d")]
+    [InlineData("/", "ui/")]
+    [InlineData("/?", "ui/")]
+    [InlineData("/?a=b%20c&d", "ui/?a=b%20c&d")]
     public async Task Root_leads_to_the_user_interface(string path, string location)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());

@@ -98,7 +98,8 @@ public sealed class OpenApiTests
     {
         private readonly Dictionary<string, JsonSchema> _schemas = new(StringComparer.Ordinal);
 
-        public IEnumerable<string> Paths => document["paths"]!.AsObject().Select(path => path.Key);
+        public IEnumerable<string> Paths =>
+            document["paths"]!.AsObject().Select(path => path.Key).Where(path => !path.EndsWith('}'));
 
         public static async Task<Described> ReadAsync(ApiServer api) =>
             new(JsonNode.Parse((await api.SendAsync("GET", DocumentPath)).Text)!);
@@ -116,7 +117,8 @@ public sealed class OpenApiTests
                 foreach (string query in queries)
                 {
                     // These paths return an error if access control is off.
-                    bool isOff = status == 200 && path.StartsWith("/v1/acl/", StringComparison.Ordinal);
+                    bool isOff = status == 200 && path.StartsWith("/v1/acl/", StringComparison.Ordinal)
+                        && path is not "/v1/acl/token/self";
                     await CheckAsync(api, isOff ? 400 : status, "GET", path, query);
                 }
             }

@@ -41,6 +41,27 @@ public sealed class HttpsTests : IDisposable
         Assert.StartsWith("https://", web.Urls.Single(), StringComparison.Ordinal);
     }
 
+    // Goal: a browser may use a name of the server's certificate, but no other name that points to the server.
+    [Theory]
+    [InlineData("1.1", "raft.example", HttpStatusCode.OK)]
+    [InlineData("2.0", "RAFT.example:4646", HttpStatusCode.OK)]
+    [InlineData("1.1", "other.example", HttpStatusCode.Forbidden)]
+    public async Task A_browser_may_use_the_names_of_the_certificate(string version, string host, HttpStatusCode status)
+    {
+        TlsOptions options = _authority.Issue("raft.example");
+        options.VerifyServerHostname = false;
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using WebApplication web = await StartAsync(certificates);
+        SslClientAuthenticationOptions tls = _authority.Trusted("127.0.0.1");
+        tls.RemoteCertificateValidationCallback = static (_, _, _, errors) =>
+            errors is SslPolicyErrors.None or SslPolicyErrors.RemoteCertificateNameMismatch;
+        using HttpClient client = new(new SocketsHttpHandler { SslOptions = tls });
+        (client.DefaultRequestVersion, client.DefaultRequestHeaders.Host) = (new Version(version), host);
+        client.DefaultRequestHeaders.Add("User-Agent", "Mozilla/5.0");
+        using HttpResponseMessage reply = await client.GetAsync(web.Urls.Single() + Path);
+        Assert.Equal(status, reply.StatusCode);
+    }
+
     // Goal: with VerifyHttpsClient only clients with a certificate of the authority get a reply.
     [Fact]
     public async Task Clients_may_need_a_certificate()

@@ -58,7 +58,7 @@ public sealed partial class PageFileTests
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Reply reply = await api.SendAsync("GET", "/ui?x=1");
-        Assert.Equal((307, "/ui/?x=1"), (reply.Status, reply.Header("Location")));
+        Assert.Equal((307, "ui/?x=1"), (reply.Status, reply.Header("Location")));
         Assert.Equal(404, (await api.SendAsync("GET", "/ui/nothing.js")).Status);
     }
 

@@ -17,6 +17,7 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
 
         HttpResponseMessage response = await api.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal("text/event-stream", response.Content.Headers.ContentType?.ToString());
+        Assert.Equal("no", Assert.Single(response.Headers.GetValues("X-Accel-Buffering")));
         return new(response, new StreamReader(await response.Content.ReadAsStreamAsync()));
     }
 

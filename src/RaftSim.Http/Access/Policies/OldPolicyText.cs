@@ -1,18 +1,12 @@
-using System.Globalization;
 using System.Text;
 
-namespace RaftSim.Http.Access;
-
-/// <summary>A block of a policy, such as <c>operator { policy = "read" }</c>.</summary>
-/// <param name="Type">The type of the block.</param>
-/// <param name="Values">The attributes of the block, each with one value or a list of values.</param>
-internal sealed record PolicyBlock(string Type, IReadOnlyDictionary<string, IReadOnlyList<string>> Values);
+namespace RaftSim.Http.Access.Policies;
 
 /// <summary>
-/// Reads the text of a policy. Supports the part of HCL that Nomad's policies use, and its equivalent in JSON. Nested
-/// blocks are checked and skipped, because they concern jobs.
+/// Reads a policy as version 0.1 did: more leniently than Nomad, and only a part of HCL. Stored policies depend on it, so it must
+/// not change.
 /// </summary>
-internal sealed class PolicyText
+internal sealed class OldPolicyText
 {
     private const char End = '\0';
     private const int DepthMax = 8;
@@ -20,38 +14,73 @@ internal sealed class PolicyText
     private readonly string _text;
     private int _at;
 
-    private PolicyText(string text) => _text = text;
+    private OldPolicyText(string text) => _text = text;
 
-    /// <summary>Reads a policy. If it is invalid, throws <see cref="FormatException"/> with the line.</summary>
-    public static IReadOnlyList<PolicyBlock> Read(string text)
+    /// <summary>Returns the rules of a policy, or <see langword="null"/> if version 0.1 refused it.</summary>
+    public static PolicyRules? Read(string text)
     {
-        PolicyText reader = new(text);
-        List<PolicyBlock> blocks = [];
-        bool isJson = reader.Next() == '{';
-        if (isJson)
+        try
         {
-            reader._at++;
+            return new OldPolicyText(text).ReadBlocks();
         }
-
-        while (reader.Next() is not (End or '}'))
+        catch (FormatException)
         {
-            reader.ReadBlock(blocks);
+            return null;
         }
-
-        if (isJson)
-        {
-            reader.Expect('}');
-        }
-
-        return reader.Next() == End ? blocks : throw reader.Wrong("the end of the policy");
     }
 
-    private void ReadBlock(List<PolicyBlock> blocks)
+    /// <summary>
+    /// Writes rules so that <see cref="Read"/> returns their rights. Only the denial of a single capability is lost.
+    /// </summary>
+    public static string Write(PolicyRules rules)
     {
-        string type = ReadName();
-        SortedDictionary<string, IReadOnlyList<string>> values = new(StringComparer.Ordinal);
-        ReadBody(values, 0);
-        blocks.Add(new(type, values));
+        string snapshots = rules.Rights.HasFlag(AccessRights.SnapshotSave) ? "\"snapshot-save\"" : "";
+        return Block("operator", AccessRights.OperatorRead, AccessRights.OperatorWrite)
+            + $"operator {{ capabilities = [{snapshots}] }}\n"
+            + Block("node", AccessRights.NodeRead, AccessRights.NodeWrite)
+            + Block("agent", AccessRights.AgentRead, AccessRights.AgentWrite);
+
+        string Block(string type, AccessRights read, AccessRights write)
+        {
+            string policy = rules.Denies.HasFlag(read) ? "deny" : rules.Allows.HasFlag(write) ? "write" : "read";
+            return (rules.Allows | rules.Denies).HasFlag(read) ? $"{type} {{ policy = \"{policy}\" }}\n" : "";
+        }
+    }
+
+    private static PolicyRules RulesOf(string type, SortedDictionary<string, IReadOnlyList<string>> values)
+    {
+        if (type is "namespace" or "node_pool" or "quota" or "plugin" or "host_volume" or "dynamic_host_volume" or "sentinel")
+        {
+            return default;
+        }
+
+        string policy = string.Join(", ", values.GetValueOrDefault("policy", []));
+        IReadOnlyList<string> capabilities = type is "operator" ? values.GetValueOrDefault("capabilities", []) : [];
+        bool isValid = type is "operator" or "node" or "agent"
+            && (policy is "read" or "write" or "deny" || (policy.Length == 0 && values.ContainsKey("capabilities")))
+            && capabilities.All(static name => name is "snapshot-save");
+        return isValid ? PolicyRules.Of(type, policy, capabilities) : throw new FormatException();
+    }
+
+    private PolicyRules ReadBlocks()
+    {
+        PolicyRules rules = default;
+        bool isJson = Next() == '{';
+        _at += isJson ? 1 : 0;
+        while (Next() is not (End or '}'))
+        {
+            string type = ReadName();
+            SortedDictionary<string, IReadOnlyList<string>> values = new(StringComparer.Ordinal);
+            ReadBody(values, 0);
+            rules = rules.With(RulesOf(type, values));
+        }
+
+        if (isJson)
+        {
+            Expect('}');
+        }
+
+        return Next() == End ? rules : throw new FormatException();
     }
 
     // Skips labels, = or : before the braces: namespace "default" { … }, "operator": { … }.
@@ -80,7 +109,7 @@ internal sealed class PolicyText
             {
                 if (depth == DepthMax)
                 {
-                    throw Wrong("no more blocks within blocks");
+                    throw new FormatException();
                 }
 
                 ReadBody(null, depth + 1);
@@ -128,7 +157,7 @@ internal sealed class PolicyText
             _at++;
         }
 
-        return _at > start ? _text[start.._at] : throw Wrong("a name");
+        return _at > start ? _text[start.._at] : throw new FormatException();
     }
 
     private string ReadString()
@@ -149,7 +178,7 @@ internal sealed class PolicyText
     {
         if (Next() != wanted)
         {
-            throw Wrong($"'{wanted}'");
+            throw new FormatException();
         }
 
         _at++;
@@ -187,13 +216,5 @@ internal sealed class PolicyText
     {
         int end = _text.IndexOf(mark, _at, StringComparison.Ordinal);
         _at = end < 0 ? _text.Length : end + mark.Length;
-    }
-
-    private FormatException Wrong(string wanted)
-    {
-        char found = Next();
-        int line = 1 + _text.AsSpan(0, _at).Count('\n');
-        string what = found == End ? "the end" : $"'{found}'";
-        return new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {line}: expected {wanted}, found {what}"));
     }
 }

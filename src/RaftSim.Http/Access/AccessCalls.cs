@@ -1,0 +1,201 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftSim.Http.Go;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>What a read has found.</summary>
+/// <param name="Index">The index of its last change; <see langword="null"/> if the sender must not see it.</param>
+/// <param name="Answer">Creates the reply.</param>
+internal readonly record struct Found(LogIndex? Index, Func<Answer> Answer);
+
+/// <summary>The steps that the endpoints below <c>/v1/acl/</c> share. Source: Nomad HTTP API, "Blocking Queries".</summary>
+/// <param name="calls">The steps that all endpoints share.</param>
+/// <param name="bodies">Reads the bodies of requests.</param>
+/// <param name="time">The clock.</param>
+internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvider time)
+{
+    // Leaves room in a command for the record's name, and for the expired tokens that a new one takes away.
+    private const int ValueBytesMax = Limits.CommandBytesMax - (16 << 10);
+
+    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
+
+    /// <summary>The result of a read that the sender has no right to.</summary>
+    public static Found Denied => new(null, static () => Answer.Error(StatusCodes.Status403Forbidden, "Permission denied"));
+
+    /// <summary>The reply of a write that has nothing to say.</summary>
+    public static Answer Done => Answer.Empty(StatusCodes.Status200OK);
+
+    /// <summary>The current time.</summary>
+    public DateTimeOffset Now => time.GetUtcNow();
+
+    /// <summary>Creates the reply to an invalid request.</summary>
+    public static Answer Bad(string text) => Answer.Error(StatusCodes.Status400BadRequest, text);
+
+    /// <summary>Returns the rest of the path after a folder such as <c>/v1/acl/token/</c>.</summary>
+    public static string NameIn(ApiRequest request, string folder)
+    {
+        string path = request.Context.Request.Path.Value!;
+        return path[(path.IndexOf(folder, StringComparison.Ordinal) + folder.Length)..];
+    }
+
+    /// <summary>Writes records, and creates the reply from the index of the entry.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="writes">The writes; the first is the one that was asked for.</param>
+    /// <param name="answer">Creates the reply if they were written.</param>
+    /// <param name="conflict">The reply if they were not; <see langword="null"/> for the usual one.</param>
+    public static Task<Answer> WriteAsync(
+        ApiRequest request, IReadOnlyList<RecordWrite> writes, Func<LogIndex, Answer> answer, Answer? conflict = null)
+    {
+        if (writes[0].Value is { Length: > ValueBytesMax } value)
+        {
+            return Task.FromResult(Answer.Error(
+                StatusCodes.Status413PayloadTooLarge,
+                $"not written: it takes {value.Length} bytes, and a token or policy may take at most {ValueBytesMax}"));
+        }
+
+        string full = $"all tokens and policies together would take more than {Limits.RecordBytesMax} bytes";
+        return ApiCalls.AskAsync(request, new WriteRecordsRequest(writes), (WriteRecordsReply reply) =>
+        {
+            if (!reply.Applied)
+            {
+                return conflict ?? (writes[0].Cas > 0
+                    ? Answer.Error(StatusCodes.Status409Conflict, $"not written: it has changed meanwhile, or {full}")
+                    : Answer.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {full}"));
+            }
+
+            SetIndex(request, reply.Index);
+            return answer(reply.Index);
+        });
+    }
+
+    /// <summary>Handles a request. A <see cref="FormatException"/> of the handler becomes status 400.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="methods">The methods of the path, separated by spaces.</param>
+    /// <param name="answer">The handler.</param>
+    /// <param name="isAlwaysOn">Whether the path also answers while access control is off.</param>
+    public Task ServeAsync(HttpContext context, string methods, Func<ApiRequest, Task<Answer>> answer, bool isAlwaysOn = false) =>
+        calls.ServeAsync(context, async request =>
+        {
+            try
+            {
+                return !methods.Split(' ').Contains(request.Method, StringComparer.Ordinal) ? ApiCalls.WrongMethod
+                    : !calls.NeedTokens && !isAlwaysOn ? Bad("ACL support disabled")
+                    : request.Method is not "GET" && ApiCalls.Refusal(request) is { } refusal ? refusal
+                    : await answer(request).ConfigureAwait(false);
+            }
+            catch (FormatException e)
+            {
+                return Bad(e.Message);
+            }
+        });
+
+    /// <summary>Reads the JSON value of a body, and passes the result to a handler.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public async Task<Answer> WithBodyAsync<T>(
+        ApiRequest request, Func<ReadOnlySpan<byte>, T> read, Func<T, Task<Answer>> answer, string errorPrefix = "")
+    {
+        (T? value, Answer? failure) = await bodies.ReadAsync<(T?, Answer?)>(request.Context, body =>
+        {
+            if (body.Fault is { } fault)
+            {
+                return (default, Answer.Error(fault.Status, fault.Reason));
+            }
+
+            if (body.Bytes.Length > body.BytesMax)
+            {
+                return (default, Answer.Error(
+                    StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {body.BytesMax} bytes"));
+            }
+
+            return GoJsonSyntax.TryFindValue(body.Bytes.Span, out ReadOnlySpan<byte> json, out string error)
+                ? (read(json), null)
+                : (default, Bad(errorPrefix + error));
+        }).ConfigureAwait(false);
+        return failure ?? await answer(value!).ConfigureAwait(false);
+    }
+
+    /// <summary>Passes the tokens and policies to a handler: those of the leader, unless stale ones are enough.</summary>
+    public async Task<Answer> WithKnownAsync(ApiRequest request, bool isStale, Func<KnownAccess, Task<Answer>> answer)
+    {
+        AccessCopy copy = calls.Access.CopyOf(request.Server);
+        return await copy.UpdateAsync(isStale, request.Context.RequestAborted).ConfigureAwait(false) is { } error
+            ? Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(error))
+            : await answer(copy.Known).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Answers a read. With <c>index</c>, waits until what it finds has a higher one. The sender's rights are checked again
+    /// after each change, because its token may end meanwhile.
+    /// </summary>
+    public async Task<Answer> ReadAsync(ApiRequest request, Func<KnownAccess, Caller, Found> find)
+    {
+        if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
+        {
+            return Bad(error);
+        }
+
+        if (ApiCalls.Refusal(request) is { } refusal)
+        {
+            return refusal;
+        }
+
+        HttpContext context = request.Context;
+        (ulong after, TimeSpan wait) = WaitOf(request.Query);
+        long start = time.GetTimestamp();
+        CancellationToken stopping = context.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
+        AccessCopy copy = calls.Access.CopyOf(request.Server);
+        while (true)
+        {
+            if (await copy.UpdateAsync(isStale, context.RequestAborted).ConfigureAwait(false) is { } failure)
+            {
+                return Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(failure));
+            }
+
+            KnownAccess known = copy.Known;
+            Caller caller = calls.Access.Identify(context, known);
+            Found found = caller.Has(ApiRequest.NeededBy(context)) ? find(known, caller) : Denied;
+            if (found.Index is not { } index)
+            {
+                return found.Answer();
+            }
+
+            TimeSpan left = wait - time.GetElapsedTime(start);
+            if (after == 0 || index.Value > after || left <= TimeSpan.Zero || ended.IsCancellationRequested)
+            {
+                SetIndex(request, index);
+                await SetLeaderAsync(request, isStale).ConfigureAwait(false);
+                return found.Answer();
+            }
+
+            await copy.WhenChangedAsync(known.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static (ulong After, TimeSpan Wait) WaitOf(GoQuery query)
+    {
+        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
+        return (
+            Strconv.TryParseUint64(query.First("index") ?? "", out ulong after, out _) ? after : 0,
+            given > Duration.Zero && wait < _waitMax ? wait : _waitMax);
+    }
+
+    private static void SetIndex(ApiRequest request, LogIndex index) =>
+        request.Context.Response.Headers["X-Nomad-Index"] = index.Value.ToString(CultureInfo.InvariantCulture);
+
+    private static async Task SetLeaderAsync(ApiRequest request, bool isStale)
+    {
+        AgentReply? own = isStale
+            ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
+                as AgentReply
+            : null;
+        IHeaderDictionary headers = request.Context.Response.Headers;
+        headers["X-Nomad-KnownLeader"] = own is { Status.Leader.IsNone: true } ? "false" : "true";
+        headers["X-Nomad-LastContact"] = ((own?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);
+    }
+}

@@ -1,0 +1,69 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>Logs denied requests without filling the log: the first few of each minute, and the number of the others.</summary>
+/// <param name="time">The clock.</param>
+internal sealed partial class AccessLog(TimeProvider time)
+{
+    private const int LinesMax = 5;
+    private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private long _since;
+    private long _count;
+
+    /// <summary>Logs that a policy of the settings is read by the rules of version 0.1.</summary>
+    public static void Outdated(HttpContext context, string problem) => LogOutdated(LoggerOf(context), problem);
+
+    /// <summary>Logs a denied request, or counts it.</summary>
+    /// <param name="context">The request. Its route is logged, because a path or a query may contain a secret.</param>
+    /// <param name="reason">Why it was denied.</param>
+    public void Denied(HttpContext context, string reason)
+    {
+        long count;
+        long omitted = 0;
+        lock (_gate)
+        {
+            if (_count == 0 || time.GetElapsedTime(_since) >= _period)
+            {
+                (omitted, _count, _since) = (_count - LinesMax, 0, time.GetTimestamp());
+            }
+
+            count = ++_count;
+        }
+
+        if (omitted > 0)
+        {
+            LogOmitted(LoggerOf(context), omitted);
+        }
+
+        if (count <= LinesMax)
+        {
+            string request = $"{UserText.Bare(context.Request.Method)} {context.GetEndpoint()?.DisplayName}";
+            LogDenied(LoggerOf(context), request, context.Connection.RemoteIpAddress?.ToString() ?? "a caller", reason);
+        }
+        else if (count == LinesMax + 1)
+        {
+            LogCounting(LoggerOf(context));
+        }
+    }
+
+    private static ILogger LoggerOf(HttpContext context) =>
+        context.RequestServices?.GetService<ILoggerFactory>()?.CreateLogger("RaftSim.Http.Access") ?? NullLogger.Instance;
+
+    [LoggerMessage(220, LogLevel.Warning, "Denied {Request} from {Address}: {Reason}")]
+    private static partial void LogDenied(ILogger logger, string request, string address, string reason);
+
+    [LoggerMessage(221, LogLevel.Warning, "More requests are denied; for the rest of a minute they are only counted")]
+    private static partial void LogCounting(ILogger logger);
+
+    [LoggerMessage(222, LogLevel.Warning, "{Count} denied requests were counted and not logged")]
+    private static partial void LogOmitted(ILogger logger, long count);
+
+    [LoggerMessage(223, LogLevel.Warning, "Nomad would refuse {Problem}; it keeps the meaning that version 0.1 gave it")]
+    private static partial void LogOutdated(ILogger logger, string problem);
+}

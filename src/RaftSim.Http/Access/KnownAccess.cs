@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using RaftSim.Http.Access.Policies;
+using RaftSim.Server;
+using static RaftSim.Http.Access.AccessRecords;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>
+/// The tokens and policies of a cluster after one entry. Neither a look-up nor a change goes through all of them.
+/// </summary>
+internal sealed record KnownAccess
+{
+    private static readonly Comparer<Stored<StoredToken>> _byEnd = Comparer<Stored<StoredToken>>.Create(static (one, other) =>
+        Nullable.Compare(one.What.ExpirationTime, other.What.ExpirationTime) is not 0 and var order
+            ? order
+            : string.CompareOrdinal(one.Name, other.Name));
+
+    /// <summary>No tokens and no policies.</summary>
+    public static KnownAccess None { get; } = new();
+
+    /// <summary>The index of the entry that last changed any record.</summary>
+    public LogIndex Index { get; private init; }
+
+    /// <summary>The index of the entry that last wrote or deleted a token.</summary>
+    public LogIndex TokenIndex { get; private init; }
+
+    /// <summary>The index of the entry that last wrote or deleted a policy.</summary>
+    public LogIndex PolicyIndex { get; private init; }
+
+    /// <summary>The tokens by their accessors.</summary>
+    public ImmutableSortedDictionary<string, Stored<StoredToken>> Tokens { get; private init; } = Empty<Stored<StoredToken>>();
+
+    /// <summary>The policies by their names.</summary>
+    public ImmutableSortedDictionary<string, Stored<StoredPolicy>> Policies { get; private init; } =
+        Empty<Stored<StoredPolicy>>();
+
+    /// <summary>The rules of each policy.</summary>
+    public ImmutableSortedDictionary<string, PolicyRules> Rules { get; private init; } = Empty<PolicyRules>();
+
+    /// <summary>The tokens that expire, the earliest first.</summary>
+    public ImmutableSortedSet<Stored<StoredToken>> Expiring { get; private init; } =
+        ImmutableSortedSet<Stored<StoredToken>>.Empty.WithComparer(_byEnd);
+
+    private ImmutableSortedDictionary<string, Stored<StoredToken>> ByHash { get; init; } = Empty<Stored<StoredToken>>();
+
+    /// <summary>
+    /// Returns the token with this hash of a secret. The duration can only reveal something of a hash, which opens nothing.
+    /// </summary>
+    public Stored<StoredToken>? Find(byte[] hash) => ByHash.GetValueOrDefault(Convert.ToHexString(hash));
+
+    /// <summary>Takes the reply to a request that named this index or an earlier one as known.</summary>
+    public KnownAccess With(RecordsReply reply)
+    {
+        if (reply.Records is null || reply.Index <= Index)
+        {
+            return this;
+        }
+
+        KnownAccess known = reply.Deleted?.Aggregate(this, static (rest, name) => rest.Without(name)) ?? None;
+        return reply.Records.Aggregate(known, static (all, one) => all.Without(one.Name).With(one)) with { Index = reply.Index };
+    }
+
+    private static ImmutableSortedDictionary<string, T> Empty<T>() =>
+        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+
+    private static bool IsIn(string prefix, string name) => name.StartsWith(prefix, StringComparison.Ordinal);
+
+    private static LogIndex Later(LogIndex index, ClusterRecord record) =>
+        record.ModifyIndex > index ? record.ModifyIndex : index;
+
+    private KnownAccess With(ClusterRecord record)
+    {
+        if (IsIn(TokenPrefix, record.Name))
+        {
+            Stored<StoredToken> token = Read<StoredToken>(record, TokenPrefix);
+            return this with
+            {
+                TokenIndex = Later(TokenIndex, record),
+                Tokens = Tokens.SetItem(token.Name, token),
+                ByHash = ByHash.SetItem(Convert.ToHexString(token.What.Hash), token),
+                Expiring = token.What.ExpirationTime is null ? Expiring : Expiring.Add(token),
+            };
+        }
+
+        if (IsIn(PolicyPrefix, record.Name))
+        {
+            Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix);
+            return this with
+            {
+                PolicyIndex = Later(PolicyIndex, record),
+                Policies = Policies.SetItem(policy.Name, policy),
+                Rules = Rules.SetItem(policy.Name, policy.What.ReadRules()),
+            };
+        }
+
+        return record.Name switch
+        {
+            TokenDeleted => this with { TokenIndex = Later(TokenIndex, record) },
+            PolicyDeleted => this with { PolicyIndex = Later(PolicyIndex, record) },
+            _ => this,
+        };
+    }
+
+    private KnownAccess Without(string name)
+    {
+        if (IsIn(PolicyPrefix, name))
+        {
+            string policy = name[PolicyPrefix.Length..];
+            return this with { Policies = Policies.Remove(policy), Rules = Rules.Remove(policy) };
+        }
+
+        return IsIn(TokenPrefix, name) && Tokens.TryGetValue(name[TokenPrefix.Length..], out Stored<StoredToken>? token)
+            ? this with
+            {
+                Tokens = Tokens.Remove(token.Name),
+                ByHash = ByHash.Remove(Convert.ToHexString(token.What.Hash)),
+                Expiring = Expiring.Remove(token),
+            }
+            : this;
+    }
+}

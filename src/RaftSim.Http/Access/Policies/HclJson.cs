@@ -1,0 +1,80 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using RaftSim.Http.Go;
+
+namespace RaftSim.Http.Access.Policies;
+
+/// <summary>Reads the JSON form of HCL 1.</summary>
+internal static class HclJson
+{
+    private static readonly JsonDocumentOptions _options = new() { AllowTrailingCommas = true, MaxDepth = HclItem.DepthMax };
+
+    /// <summary>Reads a text that starts with a brace. Throws <see cref="FormatException"/> with the line if it is invalid.</summary>
+    public static IReadOnlyList<HclItem> Read(string text)
+    {
+        try
+        {
+            using JsonDocument document = JsonDocument.Parse(Encoding.UTF8.GetBytes(text), _options);
+            return ItemsOf(document.RootElement);
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException(
+                $"line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}: expected JSON of at most {HclItem.DepthMax} levels", e);
+        }
+    }
+
+    private static List<HclItem> ItemsOf(JsonElement block)
+    {
+        List<HclItem> items = [];
+        foreach (JsonProperty member in block.EnumerateObject())
+        {
+            Add(items, [NameOf(member)], member.Value);
+        }
+
+        return items;
+    }
+
+    // A list of objects is a repeated block. The names in an object that has only objects are labels.
+    private static void Add(List<HclItem> items, string[] keys, JsonElement value)
+    {
+        if (value.ValueKind == JsonValueKind.Array && AreObjects(value.EnumerateArray()))
+        {
+            foreach (JsonElement element in value.EnumerateArray())
+            {
+                Add(items, keys, element);
+            }
+        }
+        else if (value.ValueKind == JsonValueKind.Object && AreObjects(value.EnumerateObject().Select(static one => one.Value)))
+        {
+            foreach (JsonProperty member in value.EnumerateObject())
+            {
+                Add(items, [.. keys, NameOf(member)], member.Value);
+            }
+        }
+        else
+        {
+            items.Add(new(keys, ValueOf(value)));
+        }
+    }
+
+    private static bool AreObjects(IEnumerable<JsonElement> values) =>
+        values.Any() && values.All(static value => value.ValueKind == JsonValueKind.Object);
+
+    private static HclValue ValueOf(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => new(Items: ItemsOf(value)),
+        JsonValueKind.Array => new(List: [.. value.EnumerateArray().Select(ElementOf)]),
+        JsonValueKind.String => new(GoJsonWalk.Unquote(JsonMarshal.GetRawUtf8Value(value))),
+        JsonValueKind.Null => new(""),
+        _ => new(Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(value))),
+    };
+
+    private static HclValue ElementOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Null ? throw new FormatException("a list must not contain null") : ValueOf(value);
+
+    // JsonProperty.Name throws for half a surrogate pair.
+    private static string NameOf(JsonProperty member) =>
+        GoJsonWalk.Unquote([(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"']);
+}

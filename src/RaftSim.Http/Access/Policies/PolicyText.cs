@@ -1,0 +1,123 @@
+using static RaftSim.Http.Access.UserText;
+
+namespace RaftSim.Http.Access.Policies;
+
+/// <summary>
+/// Reads a policy, in HCL or JSON, by Nomad's rules: the case of keywords does not matter, an unknown block is an error, and an
+/// unknown attribute is ignored. Blocks about jobs are checked, but have no effect.
+/// </summary>
+internal static class PolicyText
+{
+    private const int NameLengthMax = 128;
+
+    /// <summary>Returns the rules of a policy. Throws <see cref="FormatException"/> with one line if it is invalid.</summary>
+    public static PolicyRules Read(string text)
+    {
+        IReadOnlyList<HclItem> blocks = text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclText.Read(text);
+        if (blocks.Count == 0 && text.Length > 0)
+        {
+            throw new FormatException("the text must have a block, such as operator { policy = \"read\" }");
+        }
+
+        PolicyRules rules = default;
+        HashSet<string> seen = new(StringComparer.Ordinal);
+        foreach (HclItem block in blocks)
+        {
+            BlockKind kind = BlockKind.All.FirstOrDefault(kind => IsNamed(block, kind.Type)) ?? throw new FormatException(
+                $"{Shown(block.Name)} must be one of {string.Join(", ", BlockKind.All.Select(static kind => kind.Type))}");
+            CheckKeys(block, kind, isRepeated: !seen.Add(kind.Type));
+            rules = rules.With(RulesOf(kind, block.Value.Items ?? throw new FormatException($"{kind.Type} must be a block")));
+        }
+
+        return rules;
+    }
+
+    private static void CheckKeys(HclItem block, BlockKind kind, bool isRepeated)
+    {
+        string? problem = (kind.NameSigns, block.Labels.Length) switch
+        {
+            (null, > 0) => $"must have no name, but has {Shown(block.Labels[0])}",
+            (null, _) => isRepeated ? "must occur only once" : null,
+            (_, 0) => "must have a name",
+            (_, > 1) => $"{Shown(block.Labels[0])} must have only one name, but also has {Shown(block.Labels[1])}",
+            (var signs, _) when !IsName(block.Labels[0], signs) =>
+                $"{Shown(block.Labels[0])}: the name must be 1 to {NameLengthMax} letters, digits or signs of \"{signs}\"",
+            _ => isRepeated && !string.Equals(block.Name, kind.Type, StringComparison.Ordinal)
+                ? "must be in lower case when it is repeated"
+                : null,
+        };
+        if (problem is not null)
+        {
+            throw new FormatException($"{kind.Type} {problem}");
+        }
+    }
+
+    private static PolicyRules RulesOf(BlockKind kind, IReadOnlyList<HclItem> body)
+    {
+        string policy = "";
+        foreach (HclItem item in Named(body, "policy"))
+        {
+            policy = item.Value.Text ?? throw new FormatException($"{kind.Type}: policy must be a text");
+        }
+
+        if (!kind.Accepts(policy))
+        {
+            throw new FormatException($"{kind.Type}: policy {Shown(policy)} must be read, write or deny");
+        }
+
+        if (kind.Type is "namespace" && Named(body, "variables").Any())
+        {
+            CheckPaths([.. Named(body, "variables").SelectMany(static variables => Named(
+                variables.Inside ?? throw new FormatException("namespace: variables must be a block"), "path"))]);
+        }
+
+        return PolicyRules.Of(kind.Type, policy, kind.Capabilities.Count > 0 ? CapabilitiesOf(kind, body) : []);
+    }
+
+    private static void CheckPaths(List<HclItem> paths)
+    {
+        if (paths.Count == 0)
+        {
+            throw new FormatException("namespace: variables must have a path");
+        }
+
+        foreach (HclItem path in paths)
+        {
+            string name = path.Labels is [var first, ..] ? first : "";
+            if (name is "" or ['/', ..])
+            {
+                throw new FormatException($"path {Shown(name)} must have a name that does not start with a slash");
+            }
+
+            CapabilitiesOf(BlockKind.Path, path.Inside![0].Inside!);
+        }
+    }
+
+    private static List<string> CapabilitiesOf(BlockKind kind, IReadOnlyList<HclItem> body)
+    {
+        List<string> all = [];
+        foreach (HclItem item in Named(body, "capabilities"))
+        {
+            // An empty block counts as an empty list.
+            IReadOnlyList<HclValue> list = item.Value.List ?? (item.Inside is [] ? [] : throw NoList());
+            all.AddRange(list.Select(element => element.Text ?? throw NoList()));
+        }
+
+        return all.Find(name => !kind.Capabilities.Contains(name, StringComparer.Ordinal)) is not { } wrong
+            ? all
+            : throw new FormatException(
+                $"{kind.Type}: capability {Shown(wrong)} must be one of {string.Join(", ", kind.Capabilities.Take(6))}"
+                + (kind.Capabilities.Count > 6 ? " or another that Nomad 1.11 knows" : ""));
+
+        FormatException NoList() => new($"{kind.Type}: capabilities must be a list of texts");
+    }
+
+    private static bool IsName(string name, string signs) =>
+        name.Length is > 0 and <= NameLengthMax
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || signs.Contains(letter, StringComparison.Ordinal));
+
+    private static IEnumerable<HclItem> Named(IReadOnlyList<HclItem> items, string name) =>
+        items.Where(item => IsNamed(item, name));
+
+    private static bool IsNamed(HclItem item, string name) => string.Equals(item.Name, name, StringComparison.OrdinalIgnoreCase);
+}

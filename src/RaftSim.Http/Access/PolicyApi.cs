@@ -1,0 +1,59 @@
+using Microsoft.AspNetCore.Http;
+using RaftSim.Server;
+using static RaftSim.Http.Access.AccessCalls;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>
+/// Writes, reads and deletes the policies of the cluster. A client token reads only its own. The paths are mapped elsewhere.
+/// </summary>
+/// <param name="calls">The steps that these endpoints share.</param>
+internal sealed class PolicyApi(AccessCalls calls)
+{
+    private static readonly RecordWrite _deleted = new(AccessRecords.PolicyDeleted, ReadOnlyMemory<byte>.Empty);
+
+    /// <summary><c>GET /v1/acl/policies</c>.</summary>
+    public Task PoliciesAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
+        calls.ReadAsync(request, (known, caller) => List(request, known, caller)));
+
+    /// <summary><c>/v1/acl/policy/NAME</c>. The name <c>self</c> is the list of a token's policies.</summary>
+    public Task PolicyAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
+        (request.Method, NameIn(request, "/v1/acl/policy/")) switch
+        {
+            (_, "") => ApiCalls.BadRequest("Missing Policy Name"),
+            ("GET", "self") => calls.ReadAsync(
+                request, (known, caller) => caller.Token == Caller.Anonymous ? Denied : List(request, known, caller)),
+            ("GET", var name) => calls.ReadAsync(request, (known, caller) => Find(request, name, known, caller)),
+            ("DELETE", var name) => WriteAsync(request, [new(AccessRecords.PolicyPrefix + name, null), _deleted], static _ => Done),
+            (_, "self") => Task.FromResult(ApiCalls.WrongMethod),
+            (_, var name) => calls.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
+        });
+
+    // The index is never 0, because a client that sends 0 does not wait.
+    private static Found List(ApiRequest request, KnownAccess known, Caller caller) => new(
+        known.PolicyIndex == LogIndex.Zero ? new LogIndex(1) : known.PolicyIndex,
+        () => ApiCalls.Json(request, json => json.Array(
+            known.Policies.Values.Where(policy => MayRead(caller, policy.Name)
+                && policy.Name.StartsWith(request.Query.First("prefix") ?? "", StringComparison.Ordinal)),
+            policy => AccessBodies.Policy(json, policy, hasRules: false))));
+
+    private static Found Find(ApiRequest request, string name, KnownAccess known, Caller caller)
+    {
+        if (name is not AccessSettings.Anonymous && !MayRead(caller, name))
+        {
+            return Denied;
+        }
+
+        return known.Policies.TryGetValue(name, out Stored<StoredPolicy>? policy)
+            ? new(policy.ModifyIndex, () => ApiCalls.Json(request, json => AccessBodies.Policy(json, policy, hasRules: true)))
+            : new(known.PolicyIndex, static () => Answer.Error(StatusCodes.Status404NotFound, "ACL policy not found"));
+    }
+
+    private static bool MayRead(Caller caller, string policy) =>
+        caller.Has(AccessRights.Management) || caller.Token!.What.Policies.Contains(policy, StringComparer.Ordinal);
+
+    private static Task<Answer> PutAsync(ApiRequest request, string name, PolicyRequest body) =>
+        string.Equals(body.Name, name, StringComparison.Ordinal)
+            ? WriteAsync(request, [new(AccessRecords.PolicyPrefix + name, AccessRecords.ValueOf(body.ToPolicy()))], static _ => Done)
+            : ApiCalls.BadRequest("ACL policy name does not match request path");
+}

@@ -1,0 +1,43 @@
+using System.Globalization;
+using RaftSim.Http.Go;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>The part of the list of tokens that a query asks for. Source: Nomad HTTP API, "List Tokens".</summary>
+/// <param name="Tokens">The tokens.</param>
+/// <param name="Next">The <c>next_token</c> for the following part; <see langword="null"/> if this is the last.</param>
+internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, string? Next)
+{
+    /// <summary>
+    /// Selects by <c>prefix</c>, <c>reverse</c>, <c>next_token</c> and a valid <c>per_page</c>. The order is that of creation,
+    /// or with a prefix that of the accessors.
+    /// </summary>
+    public static TokenPage Of(IEnumerable<Stored<StoredToken>> all, GoQuery query)
+    {
+        string prefix = query.First("prefix") ?? "";
+        int direction = query.First("reverse") is "true" ? -1 : 1;
+        Comparer<Place> order = Comparer<Place>.Create((one, other) => direction
+            * (one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Id, other.Id)));
+        Place? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
+        List<Stored<StoredToken>> rest =
+        [
+            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+                .Where(token => first is null || order.Compare(PlaceOf(token), first.Value) >= 0)
+                .OrderBy(PlaceOf, order),
+        ];
+        int size = int.Parse(query.NonEmpty("per_page") ?? "0", CultureInfo.InvariantCulture);
+        return size <= 0 || size >= rest.Count
+            ? new(rest, null)
+            : new(rest[..size], prefix.Length > 0 ? rest[size].Name : $"{rest[size].CreateIndex.Value}.{rest[size].Name}");
+
+        Place PlaceOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
+
+        // A text that names no place comes after all tokens.
+        Place Parse(string text) => prefix.Length > 0 ? new(0, text)
+            : text.Split('.', 2) is [var index, .. var id] && Strconv.TryParseUint64(index, out ulong number, out _)
+                ? new(number, string.Concat(id))
+                : new(ulong.MaxValue, "");
+    }
+
+    private readonly record struct Place(ulong Index, string Id);
+}

@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Text;
+using RaftSim.Runtime;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>The body of a request that creates or changes a token.</summary>
+/// <param name="Accessor">The token to change; empty for a new one.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="Type">Its type.</param>
+/// <param name="Policies">The names of its policies.</param>
+/// <param name="Role">The name or id of its first role; <see langword="null"/> if it has none.</param>
+/// <param name="IsGlobal">Whether it is for all regions, of which there is one.</param>
+/// <param name="End">When it expires.</param>
+/// <param name="Ttl">Its lifetime; zero for none.</param>
+internal sealed record TokenRequest(
+    string Accessor, string Name, string Type, string[] Policies, string? Role, bool IsGlobal, DateTimeOffset? End, Duration Ttl)
+{
+    private const int NameBytesMax = 256;
+
+    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
+    public static TokenRequest Read(ReadOnlySpan<byte> json)
+    {
+        RequestFields fields = new(json, "ACLToken");
+        RequestFields? role = fields.Elements("Roles", "[]*structs.ACLTokenRoleLink") is [var first, ..]
+            ? new(first, "ACLTokenRoleLink")
+            : null;
+        return new(
+            fields.Text("AccessorID"),
+            fields.Text("Name"),
+            fields.Text("Type"),
+            fields.Texts("Policies"),
+            role?.Text("ID") is { Length: > 0 } id ? id : role?.Text("Name"),
+            fields.Flag("Global"),
+            fields.KindOf("ExpirationTime") is "null" ? null : TimeOf(fields.Text("ExpirationTime")),
+            TtlOf(fields));
+    }
+
+    /// <summary>Returns the token to store. Throws <see cref="FormatException"/> with Nomad's words if it is invalid.</summary>
+    /// <param name="before">The token that is changed; <see langword="null"/> for a new one.</param>
+    /// <param name="secret">The secret of a new token.</param>
+    /// <param name="now">The current time.</param>
+    public StoredToken ToToken(StoredToken? before, string secret, DateTimeOffset now)
+    {
+        if ((Problem() ?? (before is null ? ProblemOfNew(now) : ProblemOfChange(before))) is { } problem)
+        {
+            throw new FormatException($"token 0 invalid: {problem}");
+        }
+
+        if (Role is not null)
+        {
+            throw new FormatException($"cannot find role {UserText.Bare(Role)}");
+        }
+
+        DateTimeOffset? end = End ?? (Ttl == Duration.Zero ? null : now + Ttl.ToTimeSpan());
+        return before is null
+            ? new(AccessSettings.HashOf(secret), Name, Type is "management", Policies, IsGlobal, now, end) { TtlNanos = Ttl.Nanos }
+            : before with { Name = Name, IsManagement = Type is "management", Policies = Policies };
+    }
+
+    // Go's clients send the zero time for none.
+    private static DateTimeOffset? TimeOf(string text)
+    {
+        bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
+        return text is [_, _, _, _, '-', _, _, '-', _, _, 'T', ..] && hasZone
+            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
+            ? time == DateTimeOffset.MinValue ? null : time
+            : throw new FormatException($"ExpirationTime {UserText.Shown(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
+    }
+
+    // Go's clients send the lifetime as text or as nanoseconds.
+    private static Duration TtlOf(RequestFields fields)
+    {
+        const string Field = "ExpirationTTL";
+        string text = fields.KindOf(Field) is "number" ? fields.Number(Field) + "ns" : fields.Text(Field);
+        return text.Length == 0 ? Duration.Zero
+            : Duration.TryParse(text, out Duration ttl, out string reason) ? ttl
+            : throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Shown(text)}");
+    }
+
+    private string? Problem() => (Type, HasLinks: Policies.Length > 0 || Role is not null) switch
+    {
+        _ when Encoding.UTF8.GetByteCount(Name) > NameBytesMax => "token name too long",
+        ("client", false) => "client token missing policies or roles",
+        ("management", true) => "management token cannot be associated with policies or roles",
+        ("client" or "management", _) => null,
+        _ => "token type must be client or management",
+    };
+
+    private string? ProblemOfNew(DateTimeOffset now) =>
+        Ttl < Duration.Zero ? $"token expiration TTL '{Ttl}' should not be negative"
+        : End < now ? "expiration time cannot be before create time"
+        : null;
+
+    // A token of version 0.1 has no lifetime stored, so its end must tell whether this is the same.
+    private string? ProblemOfChange(StoredToken before)
+    {
+        TimeSpan? change = before.ExpirationTime - before.CreateTime - Ttl.ToTimeSpan();
+        bool isSameTtl = before.TtlNanos is { } nanos
+            ? nanos == Ttl.Nanos
+            : Ttl == Duration.Zero || change?.Duration() < TimeSpan.FromSeconds(1);
+        return before.IsGlobal != IsGlobal ? "cannot toggle global mode"
+            : !isSameTtl ? "cannot update expiration TTL"
+            : End is not null && End != before.ExpirationTime ? "cannot update expiration time"
+            : null;
+    }
+}

@@ -1,0 +1,81 @@
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
+
+namespace RaftSim.Integration.Tests.Http.Access;
+
+/// <summary>Tests that access control is right on servers that do not lead.</summary>
+public sealed class FollowerAccessTests
+{
+    // Goal: a policy of 960 KB is stored, a larger one is refused in one line, and the servers go on, whichever is asked.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_large_policy_is_stored_or_refused(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine);
+        string rules = string.Concat(Enumerable.Repeat(Reads.Replace("operator", "namespace \"a\"", StringComparison.Ordinal), 26_000));
+        foreach (LocalServer server in cluster.Servers)
+        {
+            await using GuardedApi api = await OfAsync(server);
+            await Quick.UntilAsync(cluster, async () => await api.PutPolicyAsync("big", rules) is { Status: not 500 } r ? r : null);
+            Assert.Equal(rules, TextOf(await api.GetAsync("policy/big"), "Rules"));
+
+            Reply refused = await api.PutPolicyAsync("big", Reads.PadRight(1_048_540));
+            Assert.Equal(413, refused.Status);
+            Assert.StartsWith("not written: ", refused.Text, StringComparison.Ordinal);
+        }
+    }
+
+    // Goal: a follower that is cut off shows its page to a valid token, even if it has never seen that token, and to no other.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_follower_that_is_cut_off_knows_its_tokens(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine);
+        LocalServer[] followers = [.. cluster.Servers.Where(static server => server.Status.Role != RaftRole.Leader)];
+        foreach (LocalServer server in followers)
+        {
+            await Quick.UntilAsync(cluster, async () =>
+                await server.RequestAsync(new GetRecordsRequest("", Stale: true)) is RecordsReply { Records: [_, ..] } r ? r : null);
+        }
+
+        Array.ForEach(followers, static server => server.CutOff());
+        await Task.WhenAll(followers.Select(async server =>
+        {
+            await using GuardedApi api = await OfAsync(server);
+            Assert.Equal(200, (await api.GetAsync("/ui/state")).Status);
+            Assert.Equal(403, (await api.GetAsync("/ui/state", "unknown")).Status);
+            Assert.Equal(200, (await api.GetAsync("tokens?stale")).Status);
+        }));
+    }
+
+    // Goal: a follower that has not applied the latest entries accepts a new token, and lets a deleted one change nothing.
+    [Fact]
+    public async Task A_follower_that_lags_asks_its_leader()
+    {
+        await using LocalCluster cluster = await StartAsync("builtin");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using GuardedApi first = await OfAsync(leader);
+        await using GuardedApi lagging = await OfAsync(new WatchedServer(
+            cluster.Servers.First(server => server != leader),
+            (request, reply) => request is GetRecordsRequest { Stale: true } ? new RecordsReply(LogIndex.Zero, null) : reply));
+        await first.PutPolicyAsync("ops", "operator { policy = \"write\" }");
+        await lagging.GetAsync("token/self");
+
+        (string accessor, string secret) = await first.NewTokenAsync();
+        Assert.Equal(200, (await lagging.GetAsync("/v1/operator/autopilot/configuration", secret)).Status);
+
+        await first.SendAsync("DELETE", "token/" + accessor);
+        Assert.Equal(403, (await lagging.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
+    }
+
+    private static async Task<LocalCluster> StartAsync(string engine)
+    {
+        LocalCluster cluster = await Quick.StartAsync(engine: engine);
+        await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await Quick.UntilAsync(cluster, async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
+        return cluster;
+    }
+}
