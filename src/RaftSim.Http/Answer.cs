@@ -25,8 +25,8 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
     /// <summary>Creates a reply with a JSON object. Health replies use this with status 429, too.</summary>
     public static Answer Json(byte[] body, int status = StatusCodes.Status200OK) => new(status, JsonType, body);
 
-    /// <summary>Creates an error with the bare message as its body, without quotes or a newline.</summary>
-    public static Answer Error(int status, string message) => new(status, TextType, Utf8.GetBytes(message));
+    /// <summary>Creates an error with the bare message as its body: one line, without quotes or a newline.</summary>
+    public static Answer Error(int status, string message) => new(status, TextType, Utf8.GetBytes(ErrorText.OneLine(message)));
 
     /// <summary>Creates a reply without a body, and therefore without a content type.</summary>
     public static Answer Empty(int status) => new(status, null, default);

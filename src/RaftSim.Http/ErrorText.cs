@@ -7,6 +7,8 @@ internal static class ErrorText
 {
     private const string ForwardedPrefix = "rpc error: ";
     private const string UnknownPrefix = "outcome unknown";
+    private const string Gap = "...";
+    private const int LengthMax = 1_000;
 
     /// <summary>Returns the text. It has Nomad's prefix if the answering server got the error from the leader.</summary>
     public static string Of(ErrorReply error)
@@ -20,9 +22,21 @@ internal static class ErrorText
             ServerErrorKind.OutcomeUnknown
                 when !error.Text.StartsWith(UnknownPrefix, StringComparison.OrdinalIgnoreCase) =>
                 $"{UnknownPrefix}, the change may have happened or may still happen: {error.Text}",
-            _ => error.Text,
+            _ => error.Text.Length > 0 ? error.Text : $"the request failed: {error.Kind}",
         };
 
         return error.Forwarded ? ForwardedPrefix + text : text;
     }
+
+    /// <summary>
+    /// Makes one line of a text that may quote a request. Control characters are escaped. A long text loses its middle,
+    /// because the value comes before the rule.
+    /// </summary>
+    public static string OneLine(string text) => text.Any(char.IsControl)
+        ? Cut(string.Concat(Cut(text).Select(static c => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}")))
+        : Cut(text);
+
+    private static string Cut(string text) => text.Length <= LengthMax
+        ? text
+        : string.Concat(text.AsSpan(0, (LengthMax / 2) - Gap.Length), Gap, text.AsSpan(text.Length - (LengthMax / 2)));
 }

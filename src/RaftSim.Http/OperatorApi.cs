@@ -60,7 +60,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     public Task AutopilotConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotConfiguration.ReadAsync(request),
-        "PUT" => SetAutopilotConfigurationAsync(request),
+        "PUT" => request.Denial is { } denial ? Task.FromResult(denial) : SetAutopilotConfigurationAsync(request),
         _ => Task.FromResult(NotFound),
     });
 

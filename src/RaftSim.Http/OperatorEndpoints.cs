@@ -114,7 +114,7 @@ public static class OperatorEndpoints
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         RequestDelegate unmapped = context => Unmapped(context.Request).WriteAsync(context);
-        return endpoints.MapFallback("/{**path}", unmapped);
+        return endpoints.MapFallback("/{**path}", FailureGuard.Around(unmapped));
     }
 
     // Endpoints accept every method and check it themselves, because routing would answer a wrong method with its own
@@ -126,7 +126,8 @@ public static class OperatorEndpoints
             folder + (name is null ? "{**name}" : "{name}"),
             defaults: null,
             parameterPolicies: new RouteValueDictionary { ["name"] = exact });
-        group.Map(pattern, handler).WithDisplayName(folder + (name ?? "*")).WithMetadata(EndpointAccess.Of(folder + name));
+        group.Map(pattern, FailureGuard.Around(handler))
+            .WithDisplayName(folder + (name ?? "*")).WithMetadata(EndpointAccess.Of(folder + name));
     }
 
     // The target is relative, because a proxy may serve all of this below a prefix.

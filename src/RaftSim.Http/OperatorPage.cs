@@ -42,7 +42,8 @@ public static class OperatorPage
         OperatorEndpoints.Map(group, "/ui/", "state", new PageState(calls, watch, lifetime.ApplicationStopping).StateAsync);
         RoutePattern files = RoutePatternFactory.Parse(
             "/ui/{**name}", defaults: null, new RouteValueDictionary { ["name"] = new ExactPath("/ui", isPrefix: true) });
-        group.Map(files, new PageFiles(calls).FileAsync).WithDisplayName("/ui/*").WithMetadata(EndpointAccess.Of("/ui/"));
+        group.Map(files, FailureGuard.Around(new PageFiles(calls).FileAsync))
+            .WithDisplayName("/ui/*").WithMetadata(EndpointAccess.Of("/ui/"));
         return group;
     }
 }

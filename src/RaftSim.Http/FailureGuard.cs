@@ -1,0 +1,47 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace RaftSim.Http;
+
+/// <summary>Replies with one line when an endpoint throws, and logs the cause. ASP.NET alone would send an empty 500.</summary>
+internal static partial class FailureGuard
+{
+    /// <summary>Returns a handler that calls the given one, and replies in its place if it throws.</summary>
+    public static RequestDelegate Around(RequestDelegate handler) => async context =>
+    {
+        try
+        {
+            await handler(context).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
+        {
+            await ReportAsync(context, e).ConfigureAwait(false);
+        }
+    };
+
+    private static async Task ReportAsync(HttpContext context, Exception cause)
+    {
+        // The path is left out, because it may hold a secret.
+        ILogger logger = context.RequestServices?.GetService<ILoggerFactory>()?.CreateLogger(typeof(OperatorEndpoints))
+            ?? NullLogger.Instance;
+        LogFailure(logger, cause, context.Request.Method, context.GetEndpoint()?.DisplayName, ErrorText.OneLine(cause.Message));
+        if (context.Response.HasStarted)
+        {
+            // The caller must not take a part of the reply for the whole.
+            context.Abort();
+            return;
+        }
+
+        // The exception's own text may name files, which not every caller should see.
+        string text = $"the server failed to handle the request ({cause.GetType().Name}); its log has the cause";
+        context.Response.Headers.Remove("Digest");
+        await Answer
+            .Error(StatusCodes.Status500InternalServerError, context.Request.Method is "GET" ? text : "outcome unknown: " + text)
+            .WriteAsync(context).ConfigureAwait(false);
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "{Method} {Route} failed: {Reason}")]
+    private static partial void LogFailure(ILogger logger, Exception cause, string method, string? route, string reason);
+}

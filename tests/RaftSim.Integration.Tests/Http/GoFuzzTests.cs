@@ -1,0 +1,75 @@
+using System.Text;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Conformance;
+using RaftSim.Http;
+using RaftSim.Http.Go;
+using RaftSim.Http.Nomad;
+
+namespace RaftSim.Integration.Tests.Http;
+
+/// <summary>Gives damaged input to the readers of Go's formats.</summary>
+public sealed class GoFuzzTests
+{
+    private static readonly string[] _bodies =
+    [
+        """{"CleanupDeadServers":true,"LastContactThreshold":"200ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1m1.5s"}""",
+        """ { "minquorum" : 3, "ModifyIndex": null, "other": [1.5e-3, -0, {"a": "\"}\u00e9\n"}, [], false], "": {} } rest""",
+    ];
+
+    // Goal: any body gives settings or one line, with at most 200 bytes of memory for each byte.
+    [Fact]
+    public void Any_body_gives_settings_or_one_line()
+    {
+        Fuzz fuzz = new(BytesPerByte: 200, FixedBytes: 16 << 10);
+        fuzz.Texts(_bodies, text => Decode(Encoding.UTF8.GetBytes(text)));
+        fuzz.Bytes([.. _bodies.Select(Encoding.UTF8.GetBytes)], Decode);
+
+        static string? Decode(byte[] body) =>
+            AutopilotConfigurationPayload.TryDecode(body, out _, out string error) ? null : ErrorText.OneLine(error);
+    }
+
+    // Goal: an object ends where an independent reader of JSON finds its end, and is refused if that reader refuses it.
+    [Fact]
+    public void The_syntax_is_that_of_another_reader()
+    {
+        foreach (string text in new Mutator(seed: 1).Texts(_bodies).Take(5_000).Where(text => text.StartsWith('{')))
+        {
+            byte[] body = Encoding.UTF8.GetBytes(text);
+            long? ours = GoJsonSyntax.TryFindValue(body, out ReadOnlySpan<byte> value, out _) ? value.Length : null;
+            Assert.True(EndOfValue(body) == ours, text);
+        }
+    }
+
+    // Goal: any query gives parameters or one line, with at most 200 bytes of memory for each character.
+    [Fact]
+    public void Any_query_gives_parameters_or_one_line() => new Fuzz(BytesPerByte: 200, FixedBytes: 16 << 10).Texts(
+        [
+            "stale=true&per_page=20&wait=1m30s&index=7&pretty&address=127.0.0.1:4647",
+            "address=%5B::1%5D:4647&region=a+b&x;y=%zz",
+            "address=s1.example:4647",
+            "id=e349749b-3303-3ddf-959c-000000000002&stale",
+        ],
+        static text =>
+        {
+            GoQuery query = GoQuery.Parse(new QueryString("?" + text));
+            return ReadOptions.TryRead(query, out _, out string error) && TransferTarget.TryRead(query, out _, out error)
+                ? null
+                : ErrorText.OneLine(error);
+        });
+
+    private static long? EndOfValue(byte[] body)
+    {
+        Utf8JsonReader reader = new(body, new JsonReaderOptions { MaxDepth = 10_000 });
+        try
+        {
+            reader.Read();
+            reader.Skip();
+            return reader.BytesConsumed;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
