@@ -1,4 +1,6 @@
+using System.Text;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Autopilot;
 using RaftSim.Http.Nomad;
 using RaftSim.Server;
@@ -26,23 +28,47 @@ internal sealed class AgentApi(ApiCalls calls)
 
     /// <summary><c>GET /v1/regions</c>: returns the only region.</summary>
     public Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
-        ReadLocallyAsync(request, _ => List(request, [request.Server.Region])));
+        ReadInAnyRegionAsync(request, _ => List(request, [request.Server.Region])));
 
     /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no clients here that run jobs.</summary>
-    public Task NodesAsync(HttpContext context) => GetAsync(context, request =>
-        ReadLocallyAsync(request, _ => List(request, [])));
+    public Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
+    {
+        if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
+        {
+            return Answer.Error(StatusCodes.Status400BadRequest, error);
+        }
+
+        Answer answer = await AskAsync(
+            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, [])).ConfigureAwait(false);
+        if (answer.Status != StatusCodes.Status200OK)
+        {
+            return answer;
+        }
+
+        // The list never changes. A client that watches it would otherwise ask again and again without a pause.
+        if (BlockingRead.WaitOf(request.Query) is ( > 0, var wait))
+        {
+            using CancellationTokenSource end = BlockingRead.EndOf(context);
+            TimeProvider time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
+            await Task.Delay(wait, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        BlockingRead.SetIndex(request, new LogIndex(1));
+        await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
+        return answer;
+    });
 
     /// <summary><c>GET /v1/agent/members</c>: returns the servers that the queried one knows.</summary>
     public Task MembersAsync(HttpContext context) => GetAsync(context, request =>
-        ReadLocallyAsync(request, reply => Answer.Json(AgentBody.Members(reply, request))));
+        ReadInAnyRegionAsync(request, reply => Answer.Json(AgentBody.Members(reply, request))));
 
     /// <summary><c>GET /v1/agent/servers</c>: returns the Raft addresses of the live servers.</summary>
-    public Task ServersAsync(HttpContext context) => GetAsync(context, request => ReadLocallyAsync(request, reply => List(
+    public Task ServersAsync(HttpContext context) => GetAsync(context, request => AskLocallyAsync(request, reply => List(
         request, reply.Members.Where(member => member.Status == NodeStatus.Alive).Select(member => member.Address.ToString()))));
 
     /// <summary><c>GET /v1/agent/self</c>: returns the queried server itself, with current metrics.</summary>
     public Task SelfAsync(HttpContext context) => GetAsync(context, request =>
-        ReadLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
+        AskLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
 
     /// <summary>
     /// <c>GET /v1/agent/health</c>: answers with status 200 if there is a leader, else with 500 and the same body.
@@ -61,13 +87,12 @@ internal sealed class AgentApi(ApiCalls calls)
                 {
                     problem = LeaderOf(reply).Length == 0 ? "no leader" : "";
                     return default;
-                },
-                error =>
-                {
-                    problem = ErrorText.Of(error);
-                    return default(Answer);
                 }).ConfigureAwait(false);
-            if (wrong.Status != 0)
+            if (wrong.Status == StatusCodes.Status500InternalServerError)
+            {
+                problem = Encoding.UTF8.GetString(wrong.Body.Span);
+            }
+            else if (wrong.Status != 0)
             {
                 return wrong;
             }
@@ -80,8 +105,16 @@ internal sealed class AgentApi(ApiCalls calls)
     private Task GetAsync(HttpContext context, Func<ApiRequest, Task<Answer>> answer) => calls.ServeAsync(
         context, request => request.Method is "GET" ? answer(request) : Task.FromResult(WrongMethod));
 
-    private static Task<Answer> ReadLocallyAsync(ApiRequest request, Func<AgentReply, Answer> answer) =>
-        ReadAsync(request, static _ => new GetAgentRequest(), answer);
+    // Checks the parameters of a read. The request stays on this server, so its region does not matter.
+    private static Task<Answer> ReadInAnyRegionAsync(ApiRequest request, Func<AgentReply, Answer> answer) =>
+        ReadOptions.TryRead(request.Query, out _, out string error) ? AskLocallyAsync(request, answer) : BadRequest(error);
+
+    private static async Task<Answer> AskLocallyAsync(ApiRequest request, Func<AgentReply, Answer> answer)
+    {
+        GetAgentRequest question = new();
+        return request.Denial ?? AnswerTo(
+            question, await request.Server.RequestAsync(question, request.Context.RequestAborted).ConfigureAwait(false), answer);
+    }
 
     private static string LeaderOf(RaftConfigurationReply reply) =>
         reply.Servers.FirstOrDefault(static server => server.IsLeader)?.Address.ToString() ?? "";

@@ -6,10 +6,13 @@ namespace RaftSim.Http;
 
 /// <summary>The metrics of a server at one moment, with the names that dashboards for Nomad expect.</summary>
 /// <param name="Gauges">The names and values of the gauges.</param>
-/// <param name="Applied">The total number of applied entries.</param>
+/// <param name="Applied">
+/// The number of entries that the server has applied since it started, without those that it replayed from its disk. It is
+/// <see langword="null"/> while the server does not run.
+/// </param>
 /// <param name="Contacts">On the leader: the time since the last contact with each other server, in milliseconds.</param>
 internal sealed record Figures(
-    IReadOnlyList<KeyValuePair<string, double>> Gauges, double Applied, IReadOnlyList<double> Contacts)
+    IReadOnlyList<KeyValuePair<string, double>> Gauges, double? Applied, IReadOnlyList<double> Contacts)
 {
     /// <summary>The name of <see cref="Applied"/>.</summary>
     public const string AppliedName = "nomad.raft.apply";
@@ -23,7 +26,7 @@ internal sealed record Figures(
         CancellationToken cancellation = request.Context.RequestAborted;
         if (await request.Server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) is not AgentReply agent)
         {
-            return new Figures([], 0, []);
+            return new Figures([], null, []);
         }
 
         RaftStatus status = agent.Status;

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Prometheus;
 using RaftSim.Runtime;
@@ -11,9 +13,10 @@ namespace RaftSim.Http;
 /// </summary>
 internal sealed class PrometheusText : IDisposable
 {
-    private const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
+    private const string ContentType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
-    // The adapter forgets what has not changed for a while. A counter would then begin at 1 again, and no alarm would see that.
+    // The adapter forgets what has not changed for a while. A counter would then begin at 1 again, and no alarm would see that,
+    // so counters last as long as the adapter allows.
     // Gauges are set at each request, so one that is old has no value any more, such as those of a former leader.
     private static readonly TimeSpan _countsLast = TimeSpan.FromDays(1);
     private static readonly TimeSpan _gaugesLast = TimeSpan.FromSeconds(5);
@@ -22,7 +25,7 @@ internal sealed class PrometheusText : IDisposable
     private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly MetricFactory _metrics;
     private readonly List<Gauge> _shown = [];
-    private readonly Counter _applied;
+    private readonly ConcurrentDictionary<string, string> _typeLines = new(StringComparer.Ordinal);
     private readonly Summary _contacts;
     private readonly IDisposable _counts;
     private readonly IDisposable _gauges;
@@ -31,7 +34,7 @@ internal sealed class PrometheusText : IDisposable
     public PrometheusText()
     {
         _metrics = Metrics.WithCustomRegistry(_registry);
-        _applied = _metrics.CreateCounter(NameOf(Figures.AppliedName), "Entries applied.");
+        NoteCounter(NameOf(Figures.AppliedName));
         _contacts = _metrics.CreateSummary(
             NameOf(Figures.ContactsName),
             "Age of the last contact of the other servers, in milliseconds.",
@@ -56,12 +59,14 @@ internal sealed class PrometheusText : IDisposable
             _shown.Clear();
             foreach ((string name, double value) in figures.Gauges)
             {
-                Gauge gauge = _metrics.CreateGauge(NameOf(name), name);
-                gauge.Set(value);
-                _shown.Add(gauge);
+                Show(name, name, value);
             }
 
-            _applied.IncTo(figures.Applied);
+            if (figures.Applied is { } applied)
+            {
+                Show(Figures.AppliedName, "Entries applied since the start, without those replayed from the disk.", applied);
+            }
+
             foreach (double contact in figures.Contacts)
             {
                 _contacts.Observe(contact);
@@ -71,7 +76,7 @@ internal sealed class PrometheusText : IDisposable
             await using (text.ConfigureAwait(false))
             {
                 await _registry.CollectAndExportAsTextAsync(text, cancellation).ConfigureAwait(false);
-                return new Answer(StatusCodes.Status200OK, ContentType, text.ToArray());
+                return new Answer(StatusCodes.Status200OK, ContentType, Corrected(text));
             }
         }
         finally
@@ -97,9 +102,40 @@ internal sealed class PrometheusText : IDisposable
             instrument is Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds }
                 ? [.. bounds]
                 : MeterAdapterOptions.DefaultHistogramBuckets,
-        InstrumentFilterPredicate = instrument => isMeant(instrument)
-            && string.Equals(instrument.Meter.Name, ServerMetrics.MeterName, StringComparison.Ordinal),
+        InstrumentFilterPredicate = instrument => isMeant(instrument) && Accept(instrument),
     });
+
+    private bool Accept(Instrument instrument)
+    {
+        bool isOurs = string.Equals(instrument.Meter.Name, ServerMetrics.MeterName, StringComparison.Ordinal);
+        if (isOurs && instrument is Counter<long>)
+        {
+            NoteCounter(NameOf($"{ServerMetrics.MeterName}.{instrument.Name}".ToLowerInvariant()));
+        }
+
+        return isOurs;
+    }
+
+    private void NoteCounter(string name) => _typeLines[$"# TYPE {name} gauge"] = $"# TYPE {name} counter";
+
+    private void Show(string name, string help, double value)
+    {
+        Gauge gauge = _metrics.CreateGauge(NameOf(name), help);
+        gauge.Set(value);
+        _shown.Add(gauge);
+    }
+
+    // The library declares the counters of .NET as gauges, and its own counters cannot return to 0 when a server restarts in
+    // this process. In labels, it leaves all control characters but the newline as they are.
+    private byte[] Corrected(MemoryStream text) => Encoding.UTF8.GetBytes(string.Join('\n', Encoding.UTF8
+        .GetString(text.GetBuffer(), 0, (int)text.Length)
+        .Split('\n')
+        .Select(line => _typeLines.GetValueOrDefault(line) ?? Escaped(line))));
+
+    // The format has no escapes for these characters, so the backslash is itself escaped.
+    private static string Escaped(string line) => line.Any(char.IsControl)
+        ? string.Concat(line.Select(static c => char.IsControl(c) ? $"\\\\u{(int)c:x4}" : $"{c}"))
+        : line;
 
     private static string NameOf(string name) => name.Replace('.', '_');
 }

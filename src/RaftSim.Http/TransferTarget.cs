@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using RaftSim.Http.Go;
 using RaftSim.Server;
 
@@ -84,29 +83,27 @@ internal static class TransferTarget
             return $"invalid port {GoText.Quote(port)} parsing {GoText.Quote(text)}";
         }
 
-        if (!IPAddress.TryParse(bare, out IPAddress? parsed) && !isBracketed && Uri.CheckHostName(bare) == UriHostNameType.Dns)
+        // Nomad rejects host names, because its servers never use them as addresses. Servers here may.
+        bool isNumeric = bare.All(static c => char.IsAsciiDigit(c) || c == '.');
+        if (!isNumeric && !isBracketed && Uri.CheckHostName(bare) == UriHostNameType.Dns)
         {
-            // Nomad rejects host names, because its servers never use them as addresses. Servers here may.
             return "";
         }
 
-        if (parsed is null || !IsWholeAddress(bare, parsed))
+        bool isIPv6 = bare.Contains(':', StringComparison.Ordinal);
+        string problem = isIPv6 && IPAddress.TryParse(bare, out _) ? ""
+            : !isIPv6 && bare.Contains('.', StringComparison.Ordinal) ? GoAddress.WhyNoIPv4(bare)
+            : "unable to parse IP";
+        if (problem.Length > 0)
         {
-            return $"ParseAddr({GoText.Quote(bare)}): unable to parse IP";
+            return $"ParseAddr({GoText.Quote(bare)}): {problem}";
         }
 
-        return (isBracketed, parsed.AddressFamily) switch
+        return (isBracketed, isIPv6) switch
         {
-            (false, AddressFamily.InterNetworkV6) =>
-                $"invalid ip:port {GoText.Quote(text)}, IPv6 addresses must be surrounded by square brackets",
-            (true, AddressFamily.InterNetwork) =>
-                $"invalid ip:port {GoText.Quote(text)}, square brackets can only be used with IPv6 addresses",
+            (false, true) => $"invalid ip:port {GoText.Quote(text)}, IPv6 addresses must be surrounded by square brackets",
+            (true, false) => $"invalid ip:port {GoText.Quote(text)}, square brackets can only be used with IPv6 addresses",
             _ => "",
         };
     }
-
-    // .NET accepts 127.1 and 0x7f.1 as IPv4 addresses, but Go requires all four numbers.
-    private static bool IsWholeAddress(string text, IPAddress parsed) =>
-        parsed.AddressFamily != AddressFamily.InterNetwork
-        || string.Equals(parsed.ToString(), text, StringComparison.Ordinal);
 }

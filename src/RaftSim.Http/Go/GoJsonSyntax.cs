@@ -114,13 +114,13 @@ internal ref struct GoJsonSyntax
 
     private Expect Begin(bool isObject)
     {
-        _position++;
         _insideObject.Push(isObject);
         if (_insideObject.Count > DepthMax)
         {
-            _error = "exceeded max depth";
+            Invalid("exceeded max depth");
         }
 
+        _position++;
         return isObject ? Expect.NameOrEnd : Expect.ValueOrEnd;
     }
 

@@ -135,11 +135,11 @@ internal static class AgentBody
         json.Number("ProtocolMin", 1);
         json.Text("Status", member.Status.ToString().ToLowerInvariant());
         json.Name("Tags");
-        WriteTexts(json, TagsOf(member, address, port));
+        WriteTexts(json, TagsOf(member, host, port));
         json.EndObject();
     }
 
-    private static SortedDictionary<string, string> TagsOf(AgentMember member, string address, ushort port)
+    private static SortedDictionary<string, string> TagsOf(AgentMember member, string host, ushort port)
     {
         SortedDictionary<string, string> tags = new(StringComparer.Ordinal);
         foreach ((string name, string value) in member.Meta)
@@ -154,7 +154,7 @@ internal static class AgentBody
         tags["raft_vsn"] = member.RaftProtocol.ToString(CultureInfo.InvariantCulture);
         tags["region"] = member.Region;
         tags["role"] = "nomad";
-        tags["rpc_addr"] = address;
+        tags["rpc_addr"] = host;
         tags["vsn"] = "1";
         return tags;
     }
@@ -175,17 +175,19 @@ internal static class AgentBody
             ["last_log_term"] = status.LastTerm.ToString(),
             ["last_snapshot_index"] = status.Snapshot.Index.ToString(),
             ["last_snapshot_term"] = status.Snapshot.Term.ToString(),
+            ["latest_configuration"] = $"[{string.Join(' ', status.Configuration.Servers.ToArray().Select(GoStructOf))}]",
+            ["latest_configuration_index"] = status.ConfigurationIndex.ToString(),
             ["num_peers"] = (status.Configuration.VoterCount - (votes ? 1 : 0)).ToString(CultureInfo.InvariantCulture),
             ["protocol_version"] = self.RaftProtocol.ToString(CultureInfo.InvariantCulture),
-            ["state"] = status.Role switch
-            {
-                RaftRole.Leader => "Leader",
-                RaftRole.Candidate => "Candidate",
-                _ => "Follower",
-            },
+
+            // Nomad also counts the time of pre-votes, which not every engine reports.
+            ["state"] = status.Role == RaftRole.Leader ? "Leader" : votes && status.Leader.IsNone ? "Candidate" : "Follower",
             ["term"] = status.Term.ToString(),
         };
     }
+
+    private static string GoStructOf(ConfiguredServer server) =>
+        $"{{Suffrage:{(server.Suffrage == Suffrage.Voter ? "Voter" : "Nonvoter")} ID:{server.Id} Address:{server.Address}}}";
 
     private static void WriteTexts(NomadJson json, SortedDictionary<string, string> texts)
     {

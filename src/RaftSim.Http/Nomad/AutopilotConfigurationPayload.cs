@@ -6,12 +6,15 @@ namespace RaftSim.Http.Nomad;
 
 /// <summary>
 /// The payload of <c>PUT …/autopilot/configuration</c>, decoded like Go's encoding/json: names match in upper and lower
-/// case, the last of several equal names counts, <c>null</c> changes nothing, and unknown names are ignored, as is
+/// case, the last of several equal names counts, and members that are <c>null</c> or unknown are ignored, as is
 /// everything after the first value. The payload is a complete new configuration, so a missing member becomes zero.
 /// Values are not checked. Source: Nomad api/operator_autopilot.go; error texts: Go encoding/json.
 /// </summary>
 internal sealed class AutopilotConfigurationPayload
 {
+    // Nomad decodes into this type, which has all fields but the durations from the embedded Alias.
+    private const string GoType = "struct { LastContactThreshold string; ServerStabilizationTime string; *api.Alias }";
+
     private string _lastContactThreshold = "";
     private string _serverStabilizationTime = "";
     private bool _cleanupDeadServers;
@@ -41,7 +44,7 @@ internal sealed class AutopilotConfigurationPayload
 
         if (Kind(value) is not "object")
         {
-            error = $"json: cannot unmarshal {Kind(value)} into Go value of type api.AutopilotConfiguration";
+            error = $"json: cannot unmarshal {Kind(value)} into Go value of type {GoType}";
             return false;
         }
 
@@ -144,7 +147,7 @@ internal sealed class AutopilotConfigurationPayload
             case "null":
                 break;
             default:
-                Mismatch(Kind(value), field, "bool");
+                Mismatch(Kind(value), "Alias." + field, "bool");
                 break;
         }
     }
@@ -162,14 +165,14 @@ internal sealed class AutopilotConfigurationPayload
                 else
                 {
                     // The number is negative, fractional, too large, or has an exponent.
-                    Mismatch("number " + digits, field, type);
+                    Mismatch("number " + digits, "Alias." + field, type);
                 }
 
                 break;
             case "null":
                 break;
             default:
-                Mismatch(Kind(value), field, type);
+                Mismatch(Kind(value), "Alias." + field, type);
                 break;
         }
     }

@@ -14,7 +14,11 @@ internal static class MetricsBody
         json.BeginObject();
         json.Name("Counters");
         json.BeginArray();
-        WriteSample(json, Figures.AppliedName, [figures.Applied]);
+        if (figures.Applied is { } applied)
+        {
+            WriteSample(json, Figures.AppliedName, [applied]);
+        }
+
         json.EndArray();
         json.Name("Gauges");
         json.Array(figures.Gauges, gauge =>
@@ -26,6 +30,9 @@ internal static class MetricsBody
             json.EndObject();
         });
         json.Name("Points");
+        json.BeginArray();
+        json.EndArray();
+        json.Name("PrecisionGauges");
         json.BeginArray();
         json.EndArray();
         json.Name("Samples");

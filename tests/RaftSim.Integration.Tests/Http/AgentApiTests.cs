@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -13,6 +14,7 @@ public sealed class AgentApiTests
     [InlineData("/v1/status/leader", "\"127.0.0.1:4647\"")]
     [InlineData("/v1/status/peers", "[\"127.0.0.1:4647\",\"127.0.0.1:4657\"]")]
     [InlineData("/v1/regions", "[\"global\"]")]
+    [InlineData("/v1/regions?region=mars", "[\"global\"]")]
     [InlineData("/v1/nodes", "[]")]
     [InlineData("/v1/agent/servers", "[\"127.0.0.1:4647\",\"127.0.0.1:4657\"]")]
     [InlineData("/v1/agent/health", "{\"server\":{\"message\":\"ok\",\"ok\":true}}")]
@@ -37,6 +39,37 @@ public sealed class AgentApiTests
             (500, "{\"client\":{\"ok\":false,\"message\":\"client not enabled\"}}"), (reply.Status, reply.Text));
     }
 
+    // Goal: a client that watches the list of nodes gets its next answer only after the time that it wants to wait.
+    [Fact]
+    public async Task A_watch_of_nodes_waits()
+    {
+        FakeTimeProvider time = new();
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator(), _ => { }, time);
+        DateTimeOffset start = time.GetUtcNow();
+        string? index = (await api.SendAsync("GET", "/v1/nodes")).Header("X-Nomad-Index");
+
+        Task<Reply> watch = api.SendAsync("GET", $"/v1/nodes?index={index}&wait=4m");
+        while (!watch.IsCompleted)
+        {
+            await api.SendAsync("GET", "/v1/nodes");
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(("[]", "1"), ((await watch).Text, (await watch).Header("X-Nomad-Index")));
+        Assert.True(time.GetUtcNow() - start >= TimeSpan.FromMinutes(4));
+    }
+
+    // Goal: the server names itself and its region where Nomad's clients look for them.
+    [Fact]
+    public async Task A_server_describes_itself()
+    {
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
+        Assert.StartsWith(
+            """{"config":{"Datacenter":"dc1","NodeName":"s1","Region":"global","UI":{"ShowCLIHints":false},"Version":{"Version":""",
+            (await api.SendAsync("GET", "/v1/agent/self?stale=maybe&region=mars")).Text,
+            StringComparison.Ordinal);
+    }
+
     // Goal: a member has the format that clients parse: numbers are numbers, and tags are texts. Clients recognize the
     // leader by its address and port tag.
     [Fact]
@@ -51,7 +84,7 @@ public sealed class AgentApiTests
             + "\"Tags\":{\"build\":\"0.1.0\","
             + "\"dc\":\"dc1\",\"id\":\"e349749b-3303-3ddf-959c-000000000001\",\"port\":\"4647\",\"raft_vsn\":\"3\","
             + "\"region\":\"global\","
-            + "\"role\":\"nomad\",\"rpc_addr\":\"127.0.0.1:4647\",\"vsn\":\"1\"}}],\"ServerDC\":\"dc1\",\"ServerName\":\"s1\","
+            + "\"role\":\"nomad\",\"rpc_addr\":\"127.0.0.1\",\"vsn\":\"1\"}}],\"ServerDC\":\"dc1\",\"ServerName\":\"s1\","
             + "\"ServerRegion\":\"global\"}",
             reply.Text);
     }
@@ -112,7 +145,7 @@ public sealed class AgentApiTests
             contacts.GetProperty("Name").GetString(), contacts.GetProperty("Count").GetInt32()));
 
         Reply first = await api.SendAsync("GET", "/v1/metrics?format=prometheus");
-        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", first.ContentType);
+        Assert.Equal("text/plain; version=0.0.4; charset=utf-8; escaping=underscores", first.ContentType);
         await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
         string text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         foreach (string name in new[] { "nomad_raft_appliedIndex", "nomad_raft_lastIndex", "nomad_raft_apply" })

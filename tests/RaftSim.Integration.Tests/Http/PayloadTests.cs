@@ -10,6 +10,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Tests how the body of a PUT is decoded. Source: Nomad api/operator_autopilot.go, Go encoding/json.</summary>
 public sealed class PayloadTests
 {
+    private const string GoType = "struct { LastContactThreshold string; ServerStabilizationTime string; *api.Alias }";
     private const string Path = "/v1/operator/autopilot/configuration";
     private const string Prefix = "Error parsing autopilot config: ";
 
@@ -92,15 +93,16 @@ public sealed class PayloadTests
     [InlineData("{\"MinQuorum\":true,\"MinQuorum\":1}", "bool", "MinQuorum", "uint")]
     [InlineData("{\"LastContactThreshold\":\"x\",\"MinQuorum\":true}", "bool", "MinQuorum", "uint")]
     public Task Wrong_type_is_refused_in_the_words_of_Go(string body, string kind, string field, string type) =>
-        Refuses(body, $"json: cannot unmarshal {kind} into Go struct field .{field} of type {type}");
+        Refuses(body, $"json: cannot unmarshal {kind} into Go struct field "
+            + $"{(type is "string" ? "" : ".Alias")}.{field} of type {type}");
 
     // Goal: the syntax of the whole value is checked first, then the types, and finally the durations in the order of
     // their fields.
     [Theory]
-    [InlineData("[]", "json: cannot unmarshal array into Go value of type api.AutopilotConfiguration")]
-    [InlineData("true", "json: cannot unmarshal bool into Go value of type api.AutopilotConfiguration")]
-    [InlineData("\"{}\"", "json: cannot unmarshal string into Go value of type api.AutopilotConfiguration")]
-    [InlineData("12", "json: cannot unmarshal number into Go value of type api.AutopilotConfiguration")]
+    [InlineData("[]", "json: cannot unmarshal array into Go value of type " + GoType)]
+    [InlineData("true", "json: cannot unmarshal bool into Go value of type " + GoType)]
+    [InlineData("\"{}\"", "json: cannot unmarshal string into Go value of type " + GoType)]
+    [InlineData("12", "json: cannot unmarshal number into Go value of type " + GoType)]
     [InlineData("{\"MinQuorum\":true", "unexpected EOF")]
     [InlineData("{\"LastContactThreshold\":\"10\"}", "time: missing unit in duration \"10\"")]
     [InlineData("{\"LastContactThreshold\":\"1d\"}", "time: unknown unit \"d\" in duration \"1d\"")]
@@ -165,7 +167,7 @@ public sealed class PayloadTests
     // Goal: the depth of nesting has the same limit as in Go, and does not use the call stack.
     [Theory]
     [InlineData(9_999, null)]
-    [InlineData(10_000, "exceeded max depth")]
+    [InlineData(10_000, "invalid character '[' exceeded max depth")]
     public Task Nesting_is_bounded(int depth, string? reason)
     {
         string body = "{\"a\":" + new string('[', depth) + new string(']', depth) + "}";

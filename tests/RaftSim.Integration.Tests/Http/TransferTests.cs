@@ -28,7 +28,8 @@ public sealed class TransferTests
     [InlineData("?address=1.2.3.4:70000",
         "address must be in IP:port format: invalid port \"70000\" parsing \"1.2.3.4:70000\"")]
     [InlineData("?address=a b:4647", "address must be in IP:port format: ParseAddr(\"a b\"): unable to parse IP")]
-    [InlineData("?address=127.1:4647", "address must be in IP:port format: ParseAddr(\"127.1\"): unable to parse IP")]
+    [InlineData("?address=127.1:4647", "address must be in IP:port format: ParseAddr(\"127.1\"): IPv4 address too short")]
+    [InlineData("?address=1.2.3.256:1", "address must be in IP:port format: ParseAddr(\"1.2.3.256\"): IPv4 field has value >255")]
     [InlineData("?address=::1:4647", "address must be in IP:port format: invalid ip:port \"::1:4647\", "
         + "IPv6 addresses must be surrounded by square brackets")]
     public async Task Bad_target_is_refused_with_its_reason(string query, string expected)

@@ -1,0 +1,44 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftSim.Http.Go;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Http;
+
+/// <summary>The parameters and headers of reads that can wait for a change. Source: Nomad HTTP API, "Blocking Queries".</summary>
+internal static class BlockingRead
+{
+    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
+
+    /// <summary>Returns the index that the caller knows, or 0, and how long it waits for a higher one.</summary>
+    public static (ulong After, TimeSpan Wait) WaitOf(GoQuery query)
+    {
+        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
+        return (
+            Strconv.TryParseUint64(query.First("index") ?? "", out ulong after, out _) ? after : 0,
+            given > Duration.Zero && wait < _waitMax ? wait : _waitMax);
+    }
+
+    /// <summary>Creates the source that ends a wait: when the caller disconnects, or the program stops.</summary>
+    public static CancellationTokenSource EndOf(HttpContext context) => CancellationTokenSource.CreateLinkedTokenSource(
+        context.RequestAborted, context.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
+
+    /// <summary>Sets the header with the index of the reply's last change.</summary>
+    public static void SetIndex(ApiRequest request, LogIndex index) =>
+        request.Context.Response.Headers["X-Nomad-Index"] = index.Value.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Sets the headers that say how old the reply may be.</summary>
+    public static async Task SetLeaderAsync(ApiRequest request, bool isStale)
+    {
+        AgentReply? own = isStale
+            ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
+                as AgentReply
+            : null;
+        IHeaderDictionary headers = request.Context.Response.Headers;
+        headers["X-Nomad-KnownLeader"] = own is { Status.Leader.IsNone: true } ? "false" : "true";
+        headers["X-Nomad-LastContact"] = ((own?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);
+    }
+}

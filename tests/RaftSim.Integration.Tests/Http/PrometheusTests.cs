@@ -1,0 +1,40 @@
+using System.Diagnostics.Metrics;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Http;
+
+/// <summary>Tests that the metrics mean what Prometheus takes them to mean. Source: Prometheus, "Exposition formats".</summary>
+public sealed class PrometheusTests
+{
+    private const string Path = "/v1/metrics?format=prometheus";
+
+    // Goal: each metric is declared with its kind.
+    [Fact]
+    public async Task Counters_are_declared_as_counters()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, hub: new LoopbackHub());
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await api.SendAsync("GET", Path);
+
+        string[] lines = (await api.SendAsync("GET", Path)).Text.Split('\n');
+
+        Assert.Contains("# TYPE nomad_raft_apply counter", lines);
+        Assert.Contains("# TYPE raftsim_raftsim_requests counter", lines);
+        Assert.Contains("# TYPE raftsim_raftsim_requests_waiting gauge", lines);
+        Assert.Contains("# TYPE raftsim_raftsim_request_duration histogram", lines);
+    }
+
+    // Goal: text from users stays within its label, and does not control a terminal.
+    [Fact]
+    public async Task Labels_are_escaped()
+    {
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
+        await api.SendAsync("GET", Path);
+        using Meter meter = new(ServerMetrics.MeterName);
+        meter.CreateCounter<long>("escaped").Add(1, new KeyValuePair<string, object?>("server", "a\"b\\c\nd\r\u001b[2J"));
+
+        Assert.Contains(
+            """raftsim_escaped{server="a\"b\\c\nd\\u000d\\u001b[2J"} 1""", (await api.SendAsync("GET", Path)).Text.Split('\n'));
+    }
+}
