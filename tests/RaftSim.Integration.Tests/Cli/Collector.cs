@@ -28,6 +28,12 @@ internal sealed class Collector : IAsyncDisposable
     /// <summary>The URL for exports.</summary>
     public string Url => _app.Urls.First();
 
+    /// <summary>The path of the latest export over HTTP.</summary>
+    public string? Path { get; private set; }
+
+    /// <summary>The header <c>team</c> of the latest export over HTTP.</summary>
+    public string? Team { get; private set; }
+
     public static async Task<Collector> StartAsync(bool isGrpc)
     {
         Collector collector = new(isGrpc);
@@ -57,7 +63,8 @@ internal sealed class Collector : IAsyncDisposable
 
     private async Task AnswerHttpAsync(HttpContext context)
     {
-        Assert.Equal("/v1/metrics", context.Request.Path);
+        Path = context.Request.Path;
+        Team = context.Request.Headers["team"];
         _exports.Writer.TryWrite(ExportMetricsServiceRequest.Parser.ParseFrom(await ReadAsync(context)));
     }
 

@@ -11,6 +11,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class MetricsExportTests : IDisposable
 {
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
+    private const string MetricsEndpoint = "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT";
     private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
 
     private readonly TemporaryFolder _folder = new();
@@ -43,7 +44,47 @@ public sealed class MetricsExportTests : IDisposable
         Assert.Equal(["s1", "s2"], Roles(export).Keys.Order(StringComparer.Ordinal));
         Assert.Equal("autopilot", export.ResourceMetrics[0].Resource.Attributes
             .Single(attribute => attribute.Key is "service.name").Value.StringValue);
+        Assert.Equal(protocol is "grpc" ? null : "/v1/metrics", collector.Path);
         Assert.Equal(0, await run.InterruptAsync());
+    }
+
+    // Goal: the variables for metrics override the general ones, and their endpoint is used as it is.
+    [Theory]
+    [InlineData("")]
+    [InlineData("/general")]
+    public async Task The_variables_for_metrics_come_first(string general)
+    {
+        await using Collector collector = await Collector.StartAsync(isGrpc: false);
+
+        await RunBrieflyAsync(new(StringComparer.Ordinal)
+        {
+            [Endpoint] = general.Length > 0 ? collector.Url + general : "",
+            [MetricsEndpoint] = collector.Url + "/own",
+            [Protocol] = "grpc",
+            ["OTEL_EXPORTER_OTLP_METRICS_PROTOCOL"] = "HTTP/protobuf",
+            ["OTEL_EXPORTER_OTLP_HEADERS"] = "team=all",
+            ["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "team=metrics",
+        });
+
+        Assert.Equal(("/own", "metrics"), (collector.Path, collector.Team));
+    }
+
+    // Goal: the variables that turn the export off do so, and an exporter that does not exist here is named.
+    [Theory]
+    [InlineData("OTEL_METRICS_EXPORTER", "None", false, false)]
+    [InlineData("OTEL_METRICS_EXPORTER", "console", false, true)]
+    [InlineData("OTEL_METRICS_EXPORTER", "console, otlp", true, true)]
+    [InlineData("OTEL_METRICS_EXPORTER", "", true, false)]
+    [InlineData("OTEL_SDK_DISABLED", "true", false, false)]
+    public async Task The_export_can_be_turned_off(string name, string value, bool exports, bool warns)
+    {
+        await using Collector collector = await Collector.StartAsync(isGrpc: false);
+
+        string errors = await RunBrieflyAsync(
+            new(StringComparer.Ordinal) { [Endpoint] = collector.Url, [Protocol] = "http/protobuf", [name] = value });
+
+        Assert.Equal(exports, collector.Path is not null);
+        Assert.Equal(warns, errors.Contains($"warning: {name} \"console\" is ignored: must be otlp or none", StringComparison.Ordinal));
     }
 
     // Goal: an invalid address of a collector is reported with the rule, and nothing starts.
@@ -51,15 +92,26 @@ public sealed class MetricsExportTests : IDisposable
     [InlineData("--otlp", "collector:4317")]
     [InlineData("--otlp", "")]
     [InlineData(Endpoint, "ftp://collector")]
+    [InlineData(MetricsEndpoint, "collector")]
     public async Task A_wrong_address_is_named(string setting, string url)
     {
-        Dictionary<string, string> environment = new(StringComparer.Ordinal) { [Endpoint] = url };
-        string[] option = setting is Endpoint ? [] : [setting, url];
+        Dictionary<string, string> environment = new(StringComparer.Ordinal) { [setting is "--otlp" ? Endpoint : setting] = url };
+        string[] option = setting is "--otlp" ? [setting, url] : [];
 
         string line = await InProcess.FailAsync(
             _folder.Path, environment, ["cluster", "--ephemeral", "--base-port", "0", .. option]);
 
         Assert.Equal($"error: {setting} \"{url}\": must be a URL such as http://collector:4317", line);
+    }
+
+    // Starts a server and stops it, which exports the metrics a last time. Returns the error output.
+    private async Task<string> RunBrieflyAsync(Dictionary<string, string> environment)
+    {
+        await using InProcess run = InProcess.StartWith(
+            _folder.Path, environment, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0");
+        await run.Out.WaitForAsync("Try: ");
+        Assert.Equal(0, await run.InterruptAsync());
+        return run.Error.Text;
     }
 
     // Returns the role of each server by its name.
