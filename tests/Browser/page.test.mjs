@@ -92,6 +92,22 @@ test("Settings are saved, and never over a change of somebody else", () => withC
   });
 }));
 
+test("A strict setting is saved after its cost was said, and the advice names it", () => withCluster(3, async servers => {
+  await open(servers[0], Looks.light, async page => {
+    await says(page, "act", "Nothing to do");
+    await page.fill("#LastContactThreshold", "1us");
+    await page.click("#save");
+    await says(page, "question-cost", "for 1us counts as unhealthy, even if it runs");
+    await page.click("#question-no");
+    assert.notEqual((await settingsOf(servers[0])).LastContactThreshold, "1µs");
+
+    await page.click("#save");
+    await page.click("#question-yes");
+    await says(page, "settings-told", "Saved.");
+    await says(page, "advice", "LastContactThreshold 1µs is too short");
+  });
+}));
+
 test("Leadership moves by keyboard, after its cost was said", () => withCluster(3, async servers => {
   await open(servers[0], Looks.light, async page => {
     const other = page.getByRole("button", { name: /^Make leader: / }).first();

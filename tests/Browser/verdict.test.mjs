@@ -17,7 +17,23 @@ function stateOf(servers, { leader = true, ...more } = {}) {
   };
 }
 
+// The same, but the unhealthy servers run.
+function runningOf(servers, more) {
+  const state = stateOf(servers, { Settings });
+  return { ...state, Servers: state.Servers.map(server => server.Healthy ? server : { ...server, Answers: true, ...more }) };
+}
+
+const Settings = {
+  ServerStabilizationTime: "10s", LastContactThreshold: "100ms", MaxTrailingLogs: "250", MinQuorum: "2", CleanupDeadServers: true,
+  EnableRedundancyZones: false, DisableUpgradeMigration: false, EnableCustomUpgrades: false,
+};
+
 const Verdicts = [
+  [runningOf("Vvv", { Cause: "LastContactTooOld", Contact: 130 }), "Act soon", "s2 and s3 run, but", "100ms is too short"],
+  [runningOf("VVv", { Cause: "LastContactTooOld", Contact: 900 }), "Act soon", "One more", "between the leader and s3"],
+  [runningOf("VVVVv", { Cause: "TooFarBehind" }), "No hurry", "s5 is unhealthy", "Let s5 catch up"],
+  [runningOf("VVv", { Cause: "OtherTerm" }), "Act soon", "One more", "look at the log of s3"],
+  [runningOf("VVv", { Cause: "NotAlive" }), "Act soon", "One more", "Bring s3 back"],
   [stateOf("VVV"), "Nothing to do", "All is well", "1 server may fail"],
   [stateOf("VVVVv"), "No hurry", "s5 is unhealthy", "1 more server may fail"],
   [stateOf("VVv"), "Act soon", "One more failure stops the cluster", "Bring s3 back"],
@@ -45,6 +61,17 @@ const Costs = [
   ["costOfTransfer", "VVV", 1, "Writes wait for a moment, until s2 leads in place of s1."],
 ];
 
+const Changes = [
+  [{ LastContactThreshold: "1m0.5s", MaxTrailingLogs: "251", ServerStabilizationTime: "1m" }, /^$/],
+  [{ LastContactThreshold: "900µs" }, /for 900µs counts as unhealthy.*health check/],
+  [{ MaxTrailingLogs: "0" }, /more than 0 log entries behind/],
+  [{ ServerStabilizationTime: "0" }, /even if it fails often/],
+  [{ ServerStabilizationTime: "1h" }, /waits 1h for its vote/],
+  [{ MinQuorum: "0" }, /fewer than 2 voters/],
+  [{ MinQuorum: "3" }, /A dead voter stays/],
+  [{ CleanupDeadServers: false, EnableRedundancyZones: true }, /Dead servers stay voters.*Only one server of each zone/],
+];
+
 test("The first line and the costs follow from the state", () => withCluster(1, ([server]) =>
   withPage(`${server.url}/ui/`, Looks.light, async page => {
     for (const [state, act, title, part] of Verdicts) {
@@ -58,5 +85,11 @@ test("The first line and the costs follow from the state", () => withCluster(1, 
       const [first] = await page.evaluate(
         async ([name, now, i]) => (await import("./cost.js"))[name](now, now.Servers[i]), [action, stateOf(servers), which]);
       assert.equal(first, cost);
+    }
+
+    for (const [change, cost] of Changes) {
+      const costs = await page.evaluate(
+        async all => (await import("./cost.js")).costOfSettings(...all), [stateOf("VVV"), Settings, { ...Settings, ...change }]);
+      assert.match(costs.join(" "), cost);
     }
   })));

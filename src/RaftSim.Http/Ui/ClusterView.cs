@@ -92,6 +92,9 @@ internal sealed record ServerView
     /// <summary>Why it is healthy or not.</summary>
     public string Reason { get; init; } = "";
 
+    /// <summary>The same as the name of a <see cref="HealthVerdict"/>; empty if no leader has said.</summary>
+    public string Cause { get; init; } = "";
+
     /// <summary>What autopilot is to do with it.</summary>
     public string Outlook { get; init; } = "";
 

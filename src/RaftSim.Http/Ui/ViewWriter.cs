@@ -66,6 +66,9 @@ internal static class ViewWriter
             view = view with
             {
                 Zone = settings is null ? "" : ServerTraits.ZoneOf(state.Server, settings),
+                Cause = settings is null || word!.State.Find(word.State.Leader)?.Stats is not { } end
+                    ? ""
+                    : AutopilotEngine.Judge(state.Server.NodeStatus, state.Stats, end.LastTerm, end.LastIndex, settings).ToString(),
                 IsReadReplica = ServerTraits.IsReadReplica(state.Server),
                 Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
 

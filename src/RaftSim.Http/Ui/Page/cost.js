@@ -1,7 +1,7 @@
 // What an action costs the cluster, said before it is done. Pure functions.
 
-import { majorityOf, votersOf } from "./verdict.js";
-import { count } from "./words.js";
+import { majorityOf, names, UsualContact, votersOf } from "./verdict.js";
+import { count, millisecondsOf } from "./words.js";
 
 const healthyOf = voters => voters.filter(server => server.Healthy !== false).length;
 const toleranceOf = (voters, healthy) => healthy - majorityOf(voters);
@@ -50,4 +50,57 @@ export function costOfJoin(now, address) {
     `Autopilot gives it a vote once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}. `
       + `With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}${after === before ? ", as now" : ""}.`,
   ];
+}
+
+// Longer than this, waiting for a vote leaves a cluster without a spare for a noticeable time.
+const StabilizationLong = 60_000;
+
+// What each switch costs when it is turned off, and on.
+const Switches = {
+  CleanupDeadServers: [
+    "Dead servers stay voters until you remove them. Each one makes the majority harder to reach.",
+    "Servers that are dead, now or later, are removed from the cluster."],
+  EnableRedundancyZones: [
+    "The spare servers of each zone get a vote. One zone may then hold a majority.",
+    "Only one server of each zone keeps its vote. With fewer than three zones, the failure of one can stop the cluster."],
+  DisableUpgradeMigration: [
+    "Once there are enough servers of a newer version, they take over the votes and the leadership.",
+    "Servers of a newer version get votes like all others, and the old ones keep theirs."],
+  EnableCustomUpgrades: [
+    "Upgrades go by the version of the program again. Votes may move to other servers.",
+    "Upgrades go by the version that each server's tags name. Votes may move to other servers."],
+};
+
+/** Empty if the change costs nothing: it only makes autopilot a little more patient. */
+export function costOfSettings(now, before, after) {
+  const costs = costOfStrictness(now, before, after);
+  const [waited, waits] = [before, after].map(settings => millisecondsOf(settings.ServerStabilizationTime));
+  if (waits < waited) {
+    costs.push(`A server gets a vote after it has been healthy for only ${after.ServerStabilizationTime}, even if it fails often.`);
+  } else if (waits > waited && waits > StabilizationLong) {
+    costs.push(`A new or returning server waits ${after.ServerStabilizationTime} for its vote. Until then it replaces no voter.`);
+  }
+  const voters = votersOf(now).length, [kept, keeps] = [before, after].map(settings => Number(settings.MinQuorum));
+  if (keeps < kept) {
+    costs.push(`Clean-up may leave fewer than ${count(kept, "voter")}, and the cluster then survives fewer failures.`);
+  } else if (voters > 1 && kept < voters && voters <= keeps) {
+    costs.push(`A dead voter stays in the cluster until more than ${after.MinQuorum} servers vote. Now ${voters} do.`);
+  }
+  return costs.concat(Object.keys(Switches).filter(name => before[name] !== after[name])
+    .map(name => Switches[name][Number(after[name])]));
+}
+
+function costOfStrictness(now, before, after) {
+  const followers = now.Servers.filter(server => server.Id !== now.Leader && server.Healthy);
+  const costs = [], silence = millisecondsOf(after.LastContactThreshold);
+  if (silence < millisecondsOf(before.LastContactThreshold)) {
+    const late = followers.filter(server => server.Contact > silence);
+    costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, even if it runs. `
+      + (late.length > 0 ? `That would now be true of ${names(late)}.` : `The default is ${UsualContact}ms.`));
+  }
+  if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {
+    costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind counts as unhealthy, even if it runs.`);
+  }
+  return costs.length === 0 ? costs : [...costs,
+    "An unhealthy server gets no vote and does not count as a spare, and the health check of the cluster fails."];
 }

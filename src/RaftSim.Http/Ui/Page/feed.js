@@ -36,7 +36,7 @@ export async function follow(take, lost) {
     const isHidden = document.hidden, turned = new AbortController();
     const turn = new Promise(resolve =>
       document.addEventListener("visibilitychange", resolve, { once: true, signal: turned.signal }));
-    const { refusal, isLost } = await read(isHidden, turn, message => {
+    const { refusal, isLost, reason } = await read(isHidden, turn, message => {
       pause = PauseMin;
       take(message);
     });
@@ -46,7 +46,7 @@ export async function follow(take, lost) {
     }
     if (document.hidden === isHidden) {
       if (isLost) {
-        lost();
+        lost(reason);
       }
       await Promise.race([turn, new Promise(resolve => setTimeout(resolve, isLost ? pause : HiddenPause))]);
       pause = Math.min(pause * 2, PauseMax);
@@ -65,6 +65,9 @@ async function read(isOnce, turn, take) {
     const reply = await fetch("state", { headers, signal: silence.signal, cache: "no-store" });
     if (reply.status === 401 || reply.status === 403) {
       return { refusal: await reply.text() };
+    }
+    if (reply.status === 500) {
+      return { isLost: true, reason: await reply.text() };
     }
     if (reply.ok && isOnce) {
       take(await reply.json());

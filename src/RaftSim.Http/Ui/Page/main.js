@@ -53,7 +53,7 @@ function showAll() {
   say(byId("name"), now.Server);
   show(byId("forget"), access.NeedsToken && token() !== "");
   show(byId("join"), !now.Silence);
-  showSettings(now.Settings, access.MayConfigure && !now.Silence);
+  showSettings(now, access.MayConfigure && !now.Silence);
   showUpgrade(now);
   if (isPastNew) {
     isPastNew = false;
@@ -94,9 +94,9 @@ function tick() {
 
 async function run() {
   for (;;) {
-    const refusal = await follow(take, () => {
+    const refusal = await follow(take, reason => {
       lostAt ??= now ? time() : null;
-      say(byId("link"), "not live");
+      say(byId("link"), reason ? `not live: ${reason}` : "not live");
       tick();
     });
     await askForToken(refusal);

@@ -1,7 +1,9 @@
 // The settings of autopilot. A change is written only if nobody else has changed them since they were read.
 
+import { costOfSettings } from "./cost.js";
 import { blame, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
+import { confirm } from "./question.js";
 import { whyNoDuration, whyNoNumber } from "./words.js";
 
 const Fields = [
@@ -18,6 +20,7 @@ const Fields = [
 // After a change of one's own, until the server tells its index.
 const Unknown = -1;
 
+let cluster = null;
 let known = null;
 let base = null;
 
@@ -27,6 +30,7 @@ let written = null;
 const valueOf = (settings, name) => typeof settings[name] === "boolean" ? settings[name] : String(settings[name]);
 const isSame = (settings, other) => other !== null && Fields.every(([name]) => valueOf(settings, name) === valueOf(other, name));
 const readInput = input => input.type === "checkbox" ? input.checked : input.value.trim();
+const readAll = () => Object.fromEntries(Fields.map(([name]) => [name, readInput(byId(name))]));
 const isEdited = () => base !== null && Fields.some(([name]) => readInput(byId(name)) !== valueOf(base, name));
 
 function build(form) {
@@ -53,7 +57,7 @@ function build(form) {
   });
   form.addEventListener("submit", event => {
     event.preventDefault();
-    write();
+    submit();
   });
 }
 
@@ -82,12 +86,25 @@ const tell = (text, isError = false) => {
   byId("settings-told").classList.toggle("error", isError);
 };
 
-async function write() {
+function submit() {
   const wrong = Fields.filter(([name, , rule]) => rule && !blame(byId(name), rule(readInput(byId(name)))));
   if (wrong.length > 0) {
     byId(wrong[0][0]).focus();
     return;
   }
+  const costs = costOfSettings(cluster, base, readAll());
+  if (costs.length === 0) {
+    write();
+  } else {
+    // The form shows how it went.
+    confirm("Save the settings?", costs, "Save", async () => {
+      byId("question").close();
+      await write();
+    });
+  }
+}
+
+async function write() {
   // Numbers are written as they were typed: JavaScript would round large ones.
   const members = Fields.map(([name, , rule]) => {
     const value = readInput(byId(name));
@@ -95,7 +112,7 @@ async function write() {
   });
   byId("save").disabled = true;
   tell("Saving…");
-  written = Object.fromEntries(Fields.map(([name]) => [name, readInput(byId(name))]));
+  written = readAll();
   const reply = await ask("PUT", `../v1/operator/autopilot/configuration?cas=${base.ModifyIndex}`, `{${members.join(",")}}`);
   if (reply.ok && reply.text.trim() === "true") {
     base = isSame(known, written) ? known : { ...written, ModifyIndex: Unknown };
@@ -118,8 +135,9 @@ async function write() {
 }
 
 /** Shows the settings. What somebody is editing stays as it is. */
-export function showSettings(settings, mayChange) {
-  const form = byId("settings");
+export function showSettings(now, mayChange) {
+  const form = byId("settings"), settings = now.Settings;
+  cluster = now;
   if (form.childElementCount === 0) {
     build(form);
   }

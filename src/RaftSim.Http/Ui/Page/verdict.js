@@ -8,10 +8,13 @@ const ElectionMax = 5_000;
 // The leader looks at the cluster every two seconds.
 const WordMax = 10_000;
 
+// The default of LastContactThreshold. A server that has heard from the leader within it is not slow.
+export const UsualContact = 200;
+
 export const votersOf = now => now.Servers.filter(server => server.Votes);
 export const majorityOf = voters => Math.floor(voters / 2) + 1;
 
-const names = servers => listText(servers.map(server => server.Name));
+export const names = servers => listText(servers.map(server => server.Name));
 
 /**
  * `tone` is good, warn, bad or old; `act` says whether to do something; `title`, `detail` and `advice` say what and why.
@@ -85,24 +88,57 @@ function judgeLed(now, time, voters) {
       advice: "For a cluster that survives a failure, let three servers vote.",
     };
   }
+  if (ill.length > 0 && ill.every(server => causeOf(server) === "threshold")) {
+    return {
+      tone: "warn", act: now.FailureTolerance === 0 ? "Act soon" : "No hurry",
+      title: `${names(ill)} ${ill.length > 1 ? "run, but count" : "runs, but counts"} as unhealthy`,
+      detail: illText, advice: adviceFor(ill, now),
+    };
+  }
   if (now.FailureTolerance === 0) {
     const next = now.Servers.filter(server => !server.Votes && !server.IsReadReplica && server.Healthy)
       .map(server => `${server.Name} has no vote: ${plainText(server.Outlook, now.Region)}.`).join(" ");
     return {
       tone: "warn", act: "Act soon", title: "One more failure stops the cluster",
       detail: [illText, goneText(now, time)].filter(Boolean).join(" ") || `${names(voters)} vote, and all of them are needed.`,
-      advice: ill.length > 0 ? `Bring ${names(ill)} back, or join another server.`
+      advice: ill.length > 0 ? adviceFor(ill, now)
         : next || `Join another server: with ${voters.length + 1} voters one may fail.`,
     };
   }
   const spare = `${count(now.FailureTolerance, "more server")} may fail, and the cluster goes on.`;
   return ill.length > 0
     ? { tone: "warn", act: "No hurry", title: `${names(ill)} ${ill.length > 1 ? "are" : "is"} unhealthy`,
-        detail: `${illText} ${spare}`, advice: "" }
+        detail: `${illText} ${spare}`, advice: adviceFor(ill.filter(server => causeOf(server) !== "down"), now) }
     : { tone: "good", act: "Nothing to do", title: "All is well",
         detail: `${count(now.Servers.length, "server")}, all healthy. ${leader} leads. ${spare.replace("more server", "server")}`,
         advice: "" };
 }
+
+function causeOf(server) {
+  if (!server.Answers || server.Cause === "NotAlive") {
+    return "down";
+  }
+  if (server.Cause === "LastContactTooOld") {
+    return server.Contact <= UsualContact ? "threshold" : "slow";
+  }
+  return server.Cause === "TooFarBehind" ? "behind" : "other";
+}
+
+const Advice = {
+  down: who => `Bring ${who} back, or join another server.`,
+  threshold: (who, settings) => `LastContactThreshold ${settings?.LastContactThreshold} is too short for ${who}: `
+    + `raise the longest silence in the settings below. The default is ${UsualContact}ms.`,
+  slow: who => `Look at the network between the leader and ${who}, and at the load of these machines.`,
+  behind: (who, settings) => `Let ${who} catch up. If that does not happen, look at disk and network, `
+    + `or raise MaxTrailingLogs from ${settings?.MaxTrailingLogs}.`,
+  other: who => `If this lasts, look at the log of ${who}.`,
+};
+
+// One sentence for each cause.
+const adviceFor = (ill, now) => Object.entries(Advice)
+  .map(([cause, advise]) => [ill.filter(server => causeOf(server) === cause), advise])
+  .filter(([servers]) => servers.length > 0)
+  .map(([servers, advise]) => advise(names(servers), now.Settings)).join(" ");
 
 /** Which servers are no longer in the cluster, and since when. */
 export const goneText = (now, time) => now.Gone

@@ -30,6 +30,12 @@ export const listText = (names, last = "and") =>
 export const plainText = (text, region) =>
   text.replaceAll(`.${region}`, "").replace(/(\d+)\.\d+ms/g, "$1ms");
 
+const Milliseconds = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+
+/** The length of a valid duration as Go writes it. */
+export const millisecondsOf = text => [...text.matchAll(/([\d.]+)([^\d.]+)/g)]
+  .reduce((sum, [, number, unit]) => sum + Number(number) * Milliseconds[unit], 0);
+
 /** What is wrong with a duration as Go writes it; empty if nothing is. */
 export function whyNoDuration(text, mayBeZero) {
   if (text === "") {
