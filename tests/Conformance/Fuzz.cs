@@ -25,11 +25,18 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     /// <param name="parse">Returns the line of a refusal, or <see langword="null"/> for a result. It must not throw, and
     /// must do its work on the calling thread.</param>
     public void Bytes(IReadOnlyList<byte[]> samples, Func<byte[], string?> parse) => Run(
-        samples, new Mutator(Seed).Bytes(samples), parse, static input => input.Length, Convert.ToHexString);
+        samples, new Mutator(Seed).Bytes(samples).Take(Count), parse, static input => input.Length, Convert.ToHexString);
 
     /// <summary>Checks a parser of text, as <see cref="Bytes"/> does.</summary>
     public void Texts(IReadOnlyList<string> samples, Func<string, string?> parse) => Run(
-        samples, new Mutator(Seed).Texts(samples), parse, static input => input.Length, Visible);
+        samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Visible);
+
+    /// <summary>Checks a parser of JSON, as <see cref="Texts"/> does and with other values in each place of a sample.</summary>
+    public void Json(IReadOnlyList<string> samples, Func<string, string?> parse)
+    {
+        Run(samples, Mutator.JsonValues(samples.MaxBy(static one => one.Length)!), parse, static input => input.Length, Visible);
+        Texts(samples, parse);
+    }
 
     private static string Visible(string text) => text
         .Aggregate(new StringBuilder(), static (all, c) => c is < ' ' or > '~' ? all.Append($"\\u{(int)c:x4}") : all.Append(c))
@@ -49,7 +56,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
                 {
                     // This also fills the parser's caches, which are not counted.
                     Assert.All(samples, sample => Assert.Null(parse(sample)));
-                    int refused = inputs.Take(Count).Count(input => Check(current = input, parse, lengthOf(input)));
+                    int refused = inputs.Count(input => Check(current = input, parse, lengthOf(input)));
                     Assert.True(refused > 0, "no input was refused");
                 }
                 catch (Exception e)

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 
 namespace RaftSim.Conformance;
 
@@ -27,6 +28,9 @@ internal sealed class Mutator(ulong seed)
         .. " \t\n\r\0\u001b\u0085\u00a0\u00e9\u0663\u2028\ufeff\ud800".Select(static c => new[] { c }),
     ];
 
+    private static readonly string[] JsonWords =
+        ["null", "[null]", "{\"a\":null}", "[]", "{}", "\"\"", "\"\\ud800\"", "-1", "0", "2147483647", "9223372036854775807"];
+
     private readonly Prng _random = new(seed);
 
     /// <summary>Returns variants of bytes.</summary>
@@ -39,6 +43,27 @@ internal sealed class Mutator(ulong seed)
         char[][] texts = [.. samples.Select(static sample => sample.ToCharArray())];
         return Variants(texts, TextWords, () => (char)(' ' + Below(95)), char.IsLetterOrDigit)
             .Select(static text => new string(text));
+    }
+
+    /// <summary>Returns a JSON text with each of its values replaced by each of some others. The syntax stays intact.</summary>
+    public static IEnumerable<string> JsonValues(string sample)
+    {
+        byte[] json = Encoding.UTF8.GetBytes(sample);
+        List<Range> values = [];
+        Utf8JsonReader reader = new(json, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip });
+        while (reader.Read())
+        {
+            if (reader.TokenType is not (JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray))
+            {
+                Utf8JsonReader end = reader;
+                end.Skip();
+                values.Add((int)reader.TokenStartIndex..(int)end.BytesConsumed);
+            }
+        }
+
+        return from value in values
+               from other in JsonWords
+               select Encoding.UTF8.GetString(json[..value.Start]) + other + Encoding.UTF8.GetString(json[value.End..]);
     }
 
     private IEnumerable<T[]> Variants<T>(IReadOnlyList<T[]> samples, T[][] words, Func<T> any, Func<T, bool> isInWord)

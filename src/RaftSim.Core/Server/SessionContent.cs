@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftSim.Storage;
 using RaftSim.Wire;
 
 namespace RaftSim.Server;
@@ -56,20 +57,17 @@ internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) :
 internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : ISnapshotSink
 {
     private readonly List<Session> _sessions = [];
-    private byte[] _part = new byte[SessionContent.LengthBytes];
-    private int _filled;
-    private bool _isLength = true;
+    private SnapshotPrefix _part = NewPart();
+    private int _count;
     private bool _hasAll;
 
     public void Write(ReadOnlySpan<byte> bytes)
     {
         while (!_hasAll && bytes.Length > 0)
         {
-            int length = Math.Min(bytes.Length, _part.Length - _filled);
-            bytes[..length].CopyTo(_part.AsSpan(_filled));
-            bytes = bytes[length..];
-            _filled += length;
-            if (_filled == _part.Length)
+            bytes = bytes[_part.Take(bytes)..];
+            Invariant.Require(_part.Broken is null, "a session in a snapshot has a length");
+            if (_part.IsWhole)
             {
                 TakePart();
             }
@@ -96,23 +94,17 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
 
     public void Dispose() => inner.Dispose();
 
+    private static SnapshotPrefix NewPart() => new("session", Array.MaxLength - SnapshotPrefix.LengthBytes);
+
     private void TakePart()
     {
-        int next = SessionContent.LengthBytes;
-        if (_isLength)
-        {
-            next = BinaryPrimitives.ReadInt32LittleEndian(_part);
-            Invariant.Require(next >= 0, "a session in a snapshot has a length");
-            _hasAll = next == 0;
-        }
-        else if (SessionMap.Decode(_part) is var session && table is not null)
+        _hasAll = _part.Bytes.IsEmpty;
+        Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax, "a snapshot holds no more sessions than can be open");
+        if (!_hasAll && SessionMap.Decode(_part.Bytes) is var session && table is not null)
         {
             _sessions.Add(session);
         }
 
-        // A session keeps slices of its buffer, so the next part gets a new array.
-        _isLength = !_isLength;
-        _part = new byte[next];
-        _filled = 0;
+        _part = NewPart();
     }
 }

@@ -4,18 +4,19 @@ namespace RaftSim.Storage;
 
 /// <summary>
 /// The start of a snapshot's content: a length in 4 bytes, then the part that the server itself needs, with that
-/// length. The state machine's content follows.
+/// length. The client sessions follow in the same form, and then the state machine's content. The length is only a claim,
+/// so the memory grows with the bytes that arrive.
 /// </summary>
-internal sealed class SnapshotPrefix
+/// <param name="name">What the part is, for <see cref="Broken"/>.</param>
+/// <param name="bytesMax">No server ever writes a longer part, so a larger length means damage.</param>
+internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20)
 {
     internal const int LengthBytes = sizeof(int);
 
     internal const string Short = "the snapshot ends inside its manifest";
 
-    // No server ever writes a longer prefix, so a larger length means damage.
-    private const int BytesMax = 64 << 20;
-
     private byte[] _bytes = new byte[LengthBytes];
+    private int _length = LengthBytes;
     private int _read;
 
     /// <summary>Returns the prefix for <paramref name="bytes"/>: their length, then the bytes.</summary>
@@ -45,23 +46,28 @@ internal sealed class SnapshotPrefix
         int taken = 0;
         while (!IsWhole && Broken is null && taken < content.Length)
         {
-            int length = Math.Min(content.Length - taken, _bytes.Length - _read);
+            int length = Math.Min(content.Length - taken, _length - _read);
+            if (_read + length > _bytes.Length)
+            {
+                Array.Resize(ref _bytes, (int)Math.Min(_length, Math.Max(_read + length, 2L * _bytes.Length)));
+            }
+
             content.Slice(taken, length).CopyTo(_bytes.AsSpan(_read));
             taken += length;
             _read += length;
             if (_read == LengthBytes)
             {
                 int bytes = BinaryPrimitives.ReadInt32LittleEndian(_bytes);
-                if (bytes is < 0 or > BytesMax)
+                if (bytes < 0 || bytes > bytesMax)
                 {
-                    Broken = $"the snapshot's manifest cannot have {bytes} bytes";
+                    Broken = $"the snapshot's {name} cannot have {bytes} bytes";
                     break;
                 }
 
-                Array.Resize(ref _bytes, LengthBytes + bytes);
+                _length = LengthBytes + bytes;
             }
 
-            IsWhole = _read >= LengthBytes && _read == _bytes.Length;
+            IsWhole = _read == _length;
         }
 
         return Broken is null ? taken : content.Length;

@@ -129,8 +129,10 @@ internal static class EnvelopeWire
     }
 
     // Reads a message with generated code.
-    public static T Parse<T>(MessageParser<T> parser, ReadOnlyMemory<byte> bytes) where T : IMessage<T>
+    public static T Parse<T>(MessageParser<T> parser, ReadOnlyMemory<byte> bytes, int itemsMax = ProtoItems.Max)
+        where T : IMessage<T>, new()
     {
+        ProtoItems.Require(bytes.Span, static () => new T().Descriptor, itemsMax);
         try
         {
             return parser.ParseFrom(bytes.Span);

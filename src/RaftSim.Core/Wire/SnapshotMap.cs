@@ -12,6 +12,9 @@ internal static class SnapshotMap
     // The format of a snapshot's content: client sessions, then the state machine's bytes.
     private const uint Content = 1;
 
+    // An encoded record has its own tag and length, a name and two indexes.
+    private const int RecordBytesMin = 8;
+
     public static Proto.SnapshotRequest To(SnapshotRequest request) => new()
     {
         IdHigh = request.Id.High,
@@ -97,7 +100,9 @@ internal static class SnapshotMap
     {
         try
         {
-            Proto.SnapshotManifest manifest = EnvelopeWire.Parse(Proto.SnapshotManifest.Parser, bytes);
+            // Only their bytes limit the number of records.
+            Proto.SnapshotManifest manifest = EnvelopeWire.Parse(
+                Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
             if (manifest.Content != Content)
             {
                 throw new WireFormatException($"its content is of kind {manifest.Content}, but this program knows {Content}");

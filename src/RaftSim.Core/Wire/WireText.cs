@@ -46,7 +46,7 @@ internal static class WireText
         {
             if (!result.TryAdd(tag.Key, tag.Value))
             {
-                throw new WireFormatException($"the tag {tag.Key} stands twice");
+                throw new WireFormatException("a tag appears twice");
             }
         }
 

@@ -142,7 +142,10 @@ internal static class TcpHandshake
             }
         }
 
-        return Encoding.ASCII.GetString(line, 0, length - 1).Split(' ');
+        // The words may appear in the log, and no server sends other characters.
+        return line.AsSpan(0, length - 1).ContainsAnyExceptInRange((byte)' ', (byte)'~')
+            ? []
+            : Encoding.ASCII.GetString(line, 0, length - 1).Split(' ');
     }
 }
 

@@ -1,0 +1,64 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using RaftSim.Conformance;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+/// <summary>Gives damaged bytes to the code that reads a connection between servers.</summary>
+public sealed class TcpFuzzTests
+{
+    // Goal: frames are returned or refused, and the length in a header reserves one block at most.
+    [Fact]
+    public void Any_bytes_give_frames_or_one_line() => new Fuzz(BytesPerByte: 8, FixedBytes: 64 << 10) { Count = 20_000 }.Bytes(
+        [[.. RawPeer.Frame([1]), .. RawPeer.Frame(new byte[20]), .. RawPeer.Frame([2, 3])], RawPeer.Frame(new byte[5_000])],
+        static stream =>
+        {
+            TcpFrameReader reader = new(new TcpFrameMemory(Limits.MessageBytesMax).NewShare(static () => { }));
+            for (int at = 0; at < stream.Length && reader.Fault is null;)
+            {
+                int count = Math.Min(Math.Min(1 + (at % 1_000), reader.Space.Length), stream.Length - at);
+                stream.AsSpan(at, count).CopyTo(reader.Space.Span);
+                reader.Filled(count);
+                at += count;
+                while (reader.TryTake(out byte[]? body))
+                {
+                    Assert.NotEmpty(body);
+                }
+            }
+
+            return reader.Fault;
+        });
+
+    // Goal: the first line of either side is accepted, or refused in one line that is fit for the log.
+    [Theory]
+    [InlineData(true, "RaftSim 1 control\n")]
+    [InlineData(false, "RaftSim 1 ok\n")]
+    public void Any_introduction_is_accepted_or_refused(bool isIncoming, string sample)
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        new Fuzz(BytesPerByte: 4, FixedBytes: 64 << 10) { Count = 600 }.Texts([sample], text =>
+        {
+            using Socket stranger = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            stranger.Connect(listener.LocalEndpoint);
+            using Socket own = listener.AcceptSocket();
+            stranger.Send(Encoding.UTF8.GetBytes(text[..Math.Min(text.Length, 1_000)]));
+            stranger.Shutdown(SocketShutdown.Send);
+            try
+            {
+                TcpChannel channel = new(own);
+                Task handshake = isIncoming
+                    ? TcpHandshake.ReceiveAsync(channel, takesStreams: true, needsTls: false, CancellationToken.None)
+                    : TcpHandshake.IntroduceAsync(channel, "control", CancellationToken.None);
+                handshake.GetAwaiter().GetResult();
+                return null;
+            }
+            catch (TcpHandshakeException e)
+            {
+                return e.Message;
+            }
+        });
+    }
+}
