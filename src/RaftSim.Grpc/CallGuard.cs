@@ -34,6 +34,15 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     public static ErrorReply? Denial(ServerRequest request, AccessRights rights) =>
         AccessControl.Denial(rights, request.IsWrite ? AccessRights.OperatorWrite : AccessRights.OperatorRead);
 
+    /// <summary>Logs a denial that is because of the token.</summary>
+    public void LogDenial(HttpContext context, ErrorReply? denial)
+    {
+        if (denial?.Reason == ReasonCode.NotPermitted)
+        {
+            _access.LogDenial(context);
+        }
+    }
+
     /// <summary>Passes a call on to gRPC, if there is room for it and its sender has the right.</summary>
     public async Task ServeAsync(HttpContext context, AccessRights needed, RequestDelegate grpc)
     {
@@ -49,8 +58,10 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         try
         {
             IOperator server = context.RequestServices.GetRequiredService<IOperator>();
-            if (AccessControl.Denial(await RightsOfAsync(context, server).ConfigureAwait(false), needed) is { } denial)
+            AccessRights rights = await _access.RightsOfAsync(context, server, needed).ConfigureAwait(false);
+            if (AccessControl.Denial(rights, needed) is { } denial)
             {
+                LogDenial(context, denial);
                 Refuse(context.Response, denial);
                 return;
             }

@@ -21,7 +21,7 @@ internal sealed class CallMemory
     /// <summary>Open calls.</summary>
     public ByteBudget Calls { get; } = new(128 << 20);
 
-    /// <summary>Messages from their first byte until their requests have started. A single call keeps its own to the end.</summary>
+    /// <summary>Messages from their first byte until their requests have started, or their single call ends.</summary>
     public ByteBudget Messages { get; } = new(64 << 20);
 
     /// <summary>Requests of pipelines until their replies are sent.</summary>

@@ -35,6 +35,7 @@ internal sealed class PipelineCall
     private readonly Channel<bool> _progress = Channel.CreateBounded<bool>(1);
     private int _busy;
     private int _busyBytes;
+    private ErrorReply? _denial;
 
     /// <summary>Begins without requests.</summary>
     /// <param name="server">The server to query.</param>
@@ -53,10 +54,11 @@ internal sealed class PipelineCall
 
     /// <summary>
     /// Parses and starts the requests of a <see cref="RequestBatch"/>, one after another as there is room. Returns when the
-    /// next batch may be read.
+    /// next batch may be read, with the reply to a request that was denied, if any.
     /// </summary>
-    public async Task TakeAsync(byte[] batch, AccessRights rights)
+    public async Task<ErrorReply?> TakeAsync(byte[] batch, AccessRights rights)
     {
+        _denial = null;
         using CodedInputStream input = new(batch);
         for (int start = 0; input.ReadTag() != 0; start = (int)input.Position)
         {
@@ -68,6 +70,8 @@ internal sealed class PipelineCall
                 await StartAsync(request, bytes + OverheadBytes, rights).ConfigureAwait(false);
             }
         }
+
+        return _denial;
     }
 
     /// <summary>Returns when every request has ended: its reply was sent, or the call was cancelled.</summary>
@@ -115,8 +119,9 @@ internal sealed class PipelineCall
         {
             reply = ProtocolMap.FromMessage(message) is not { } request
                 ? new ErrorReply(ServerErrorKind.Refused, "this release does not know the request")
-                : CallGuard.Denial(request, rights)
-                    ?? await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false);
+                : CallGuard.Denial(request, rights) is { } denial
+                    ? _denial = denial
+                    : await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false);
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
         {

@@ -69,7 +69,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
 
                 // Tokens expire, so the rights are determined again for each batch.
                 AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
-                await call.TakeAsync(batches.Current, rights).ConfigureAwait(false);
+                guard.LogDenial(http, await call.TakeAsync(batches.Current, rights).ConfigureAwait(false));
                 body.Release();
             }
 
