@@ -26,8 +26,17 @@ internal static class MergeCommand
             + "one process had run all their seeds.\n\n"
             + "Example:\n"
             + "  raftsim simulate merge shard-*.json") { files, results, require };
-        command.SetAction(parsed => Run(
-            parsed.GetValue(files)!, parsed.GetValue(results), parsed.GetValue(require) ?? [], terminal));
+        command.SetAction(parsed =>
+        {
+            try
+            {
+                return Run(parsed.GetValue(files)!, parsed.GetValue(results), parsed.GetValue(require) ?? [], terminal);
+            }
+            catch (OverflowException e)
+            {
+                throw new UsageException($"{string.Join(' ', parsed.GetValue(files)!)}: the numbers are too large to add", e);
+            }
+        });
         return command;
     }
 

@@ -85,6 +85,11 @@ internal sealed record CampaignBody
     public CampaignRecord ToRecord()
     {
         Require(Format == CurrentFormat, $"format {Format} is not {CurrentFormat}: another version has written it");
+        Require(
+            !Seeds.Concat(Requested).Concat(Reached).Contains(null, StringComparer.Ordinal)
+            && Failures.All(static failure => failure is { Checker: not null, Explanation: not null, Replay: not null })
+            && Commands.Buckets is not null && Failovers.Buckets is not null,
+            "a value is null or missing");
         Require(RaftSim.Duration.TryParse(Duration, out Duration duration, out _), $"Duration \"{Duration}\" is no time");
         Require(FaultPlan.TryParse(Faults, out FaultPlan faults, out string reason), $"Faults \"{Faults}\": {reason}");
         CampaignRecord record = new()

@@ -111,7 +111,7 @@ public sealed class CampaignRecord
             error = "";
             return true;
         }
-        catch (Exception e) when (e is JsonException or FormatException)
+        catch (Exception e) when (e is JsonException or FormatException or OverflowException)
         {
             record = new CampaignRecord { Program = "", Duration = Duration.Zero, Faults = FaultPlan.None };
             error = e is FormatException ? e.Message : "it is not what simulate --results writes";

@@ -83,14 +83,15 @@ internal sealed partial class ScenarioParser
         }
 
         string[] names = words[(hasValue ? 2 : 1)..];
-        names = names.Length == 0 ? [.. Enumerable.Range(0, Founders).Select(server => $"s{server}")] : names;
+        bool isAboutAll = names.Length == 0;
+        names = isAboutAll ? [.. Enumerable.Range(0, Founders).Select(server => $"s{server}")] : names;
         if (words[0] is "name" && (names.Length > 1 || IsName(value)))
         {
             return new(names.Length > 1 ? "a name is that of one server: name NAME WHO" : $"'{value}' is a name already", value);
         }
 
         // A server can be named s1, for example. While lines assign names, numbers keep their original meaning.
-        ScenarioWho who = words[0] is "name" ? new(ScenarioCluster.Plain, Founders) : Who;
+        ScenarioWho who = words[0] is "name" || isAboutAll ? new(ScenarioCluster.Plain, Founders) : Who;
         foreach (string name in names)
         {
             if (who.TryFind(name, out Func<SimWorld, int> find) is { } problem)
