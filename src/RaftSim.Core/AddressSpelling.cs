@@ -7,16 +7,27 @@ internal static class AddressSpelling
 {
     private const int Groups = 8;
 
-    /// <summary>
-    /// Returns the address with a bracketed IPv6 address written in full, without leading zeros; returns any other text
-    /// unchanged.
-    /// </summary>
+    /// <summary>Returns the address in lower case, with a bracketed IPv6 address in its shortest form (RFC 5952).</summary>
     public static string Of(string address)
     {
-        int end = address.IndexOf(']', StringComparison.Ordinal);
-        return address.StartsWith('[') && end > 0 && ExpandIPv6(address[1..end]) is { } groups
-            ? $"[{string.Join(':', groups)}{address[end..]}"
-            : address;
+        int end = address.StartsWith('[') ? address.IndexOf(']', StringComparison.Ordinal) : -1;
+        return (end > 0 && ExpandIPv6(address[1..end]) is { } groups ? $"[{Shorten(groups)}{address[end..]}" : address)
+            .ToLowerInvariant();
+    }
+
+    // Replaces the first of the longest runs of two or more zeros.
+    private static string Shorten(List<string> groups)
+    {
+        int start = 0, length = 0;
+        for (int i = 0, run = 0; i < groups.Count; i++)
+        {
+            run = groups[i] is "0" ? run + 1 : 0;
+            (start, length) = run > length ? (i + 1 - run, run) : (start, length);
+        }
+
+        return length < 2
+            ? string.Join(':', groups)
+            : $"{string.Join(':', groups[..start])}::{string.Join(':', groups[(start + length)..])}";
     }
 
     // Returns null if the text is not an IPv6 address.

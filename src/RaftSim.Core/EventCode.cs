@@ -260,6 +260,9 @@ public enum ReasonCode : byte
 
     /// <summary>The caller's token does not allow the request.</summary>
     NotPermitted,
+
+    /// <summary>Another server has the same name.</summary>
+    SameName,
 }
 
 /// <summary>

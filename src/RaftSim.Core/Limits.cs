@@ -53,4 +53,8 @@ public static class Limits
 
     /// <summary>Maximum length of the text of such an event, in characters; longer texts are cut.</summary>
     public const int AutopilotEventCharsMax = 1_000;
+
+    /// <summary>Returns why something is too large for a command; <see langword="null"/> if it is not.</summary>
+    internal static string? SizeProblem(string what, int bytes) =>
+        bytes > CommandBytesMax ? $"{what} of {bytes} bytes: at most {CommandBytesMax} are allowed" : null;
 }

@@ -19,9 +19,10 @@ public readonly record struct ServerAddress(string Value) : IComparable<ServerAd
     /// Whether both addresses name the same host and port, regardless of letter case and of how an IPv6 address is
     /// spelled. Names are not resolved, so a host name and its IP address differ.
     /// </summary>
-    public bool IsSameAs(ServerAddress other) =>
-        this == other || (!IsNone && !other.IsNone && string.Equals(
-            AddressSpelling.Of(Value), AddressSpelling.Of(other.Value), StringComparison.OrdinalIgnoreCase));
+    public bool IsSameAs(ServerAddress other) => this == other || (!IsNone && Normalized == other.Normalized);
+
+    /// <summary>The one spelling of all addresses that are the same as this one.</summary>
+    internal ServerAddress Normalized => IsNone ? this : new(AddressSpelling.Of(Value));
 
     /// <summary>Returns the address as text; empty if there is none.</summary>
     public override string ToString() => Value ?? "";

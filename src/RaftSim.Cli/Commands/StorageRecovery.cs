@@ -97,7 +97,7 @@ internal static class StorageRecovery
         foreach (ref readonly ConfiguredServer server in plan.Before.Servers)
         {
             ServerAddress address = plan.After.TryFind(server.Id, out ConfiguredServer then) ? then.Address : server.Address;
-            string name = listed.FirstOrDefault(peer => peer.Address == address).Name ?? "";
+            string name = listed.FirstOrDefault(peer => peer.Address.IsSameAs(address)).Name ?? "";
             string role = plan.After.Contains(server.Id) ? "voter" : "removed";
             rows.Add(
             [

@@ -162,6 +162,7 @@ public static class KnownSettings
         Of(nameof(RaftServerOptions.ReadLease), Timing),
         Of(nameof(RaftServerOptions.ClockDriftPpmMax), Timing, "PPM") with { Max = RaftOptions.ClockDriftPpmLimit },
         Of(nameof(RaftServerOptions.AnnounceInterval), Timing),
+        Of(nameof(RaftServerOptions.FormationDelay), Timing),
         Of(nameof(RaftServerOptions.FailureTimeout), Timing),
         Of(nameof(RaftServerOptions.RpcHoldTimeout), Timing),
         Of(nameof(RaftServerOptions.RequestTimeout), Timing),
@@ -213,7 +214,8 @@ public static class KnownSettings
     /// <summary>The settings of the command <c>server</c>.</summary>
     public static IReadOnlyList<Setting> OfServer { get; } =
     [
-        Name, DataDir, Http, Rpc, Peers, Join, Advertise, Id, RedundancyZone, UpgradeVersion, NonVotingServer, .. Common,
+        Name, DataDir, Http, Rpc, Peers, Join, Advertise, Id, RedundancyZone, UpgradeVersion, NonVotingServer,
+        .. Common.Select(ForOwnProcess),
     ];
 
     // All servers of a cluster share one machine, which also has other work to do. A healthy server may therefore get
@@ -224,6 +226,10 @@ public static class KnownSettings
         nameof(AutopilotConfig.LastContactThreshold) => setting with { Default = "2s" },
         _ => setting,
     };
+
+    // A service manager starts a server with the same command after its disk was lost.
+    private static Setting ForOwnProcess(Setting setting) =>
+        setting.Property?.Name is nameof(RaftServerOptions.FormationDelay) ? setting with { Default = "3s" } : setting;
 
     private static Setting Flag(string name, string group, string description, bool value) =>
         new(name, group, "", description, TextOf(value));

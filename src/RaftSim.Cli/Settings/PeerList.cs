@@ -19,7 +19,7 @@ internal static class PeerList
             ListedPeer peer = Peer(item, wrong);
             foreach (ListedPeer other in peers)
             {
-                if (other.Address == peer.Address || (peer.Name.Length > 0 && IsNamed(other, peer.Name)))
+                if (other.Address.IsSameAs(peer.Address) || (peer.Name.Length > 0 && IsNamed(other, peer.Name)))
                 {
                     throw wrong($"must not list {item} twice");
                 }

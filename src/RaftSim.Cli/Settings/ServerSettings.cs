@@ -169,7 +169,7 @@ internal static class ServerSettings
     {
         ServerAddress bound = new(options.Bind.ToString());
         ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.IsNamed(peer, options.Name));
-        ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address == bound);
+        ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address.IsSameAs(bound));
         if (byName.Address.IsNone && byAddress.Address.IsNone)
         {
             throw values.Wrong(KnownSettings.Peers, $"must include this server: {options.Name}={bound}");
@@ -187,7 +187,7 @@ internal static class ServerSettings
         }
 
         bool mayDiffer = IsWildcard(options.Bind.Address) || PeerList.ParseAddress(byName.Address.Value) is null;
-        return byName.Address == bound || mayDiffer
+        return byName.Address.IsSameAs(bound) || mayDiffer
             ? byName.Address
             : throw values.Wrong(
                 KnownSettings.Peers, $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}");

@@ -78,7 +78,7 @@ public static class ConfigurationRules
 
         for (int i = 0; i < configuration.Servers.Length; i++)
         {
-            if (i != present && configuration.Servers[i].Address == change.Address)
+            if (i != present && configuration.Servers[i].Address.IsSameAs(change.Address))
             {
                 return ProposeResult.AlreadyPresent;
             }

@@ -19,7 +19,7 @@ public sealed record GetAgentRequest : ServerRequest
 /// <summary>What a server knows about itself and the other servers.</summary>
 /// <param name="Status">The state of its consensus.</param>
 /// <param name="Members">
-/// All servers that it has heard from or that are in the configuration, including itself, ordered by id.
+/// All servers that it or a leader has heard from, or that are in the configuration, including itself, ordered by id.
 /// </param>
 public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Members) : ServerReply
 {
@@ -28,6 +28,9 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 
     /// <summary>How long ago the server last heard from the leader; <see langword="null"/> for never.</summary>
     public Duration? LeaderContact { get; init; }
+
+    /// <summary>The last index of the log that the server found on its disk when it started.</summary>
+    public LogIndex RecoveredThrough { get; init; }
 }
 
 /// <summary>A server as another one knows it.</summary>

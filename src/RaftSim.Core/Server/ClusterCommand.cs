@@ -8,10 +8,13 @@ namespace RaftSim.Server;
 public abstract record ClusterCommand
 {
     /// <summary>
-    /// Shows which commands this version can apply. The level grows with each new kind of command, so that a leader can
-    /// wait until every server is upgraded.
+    /// The <see cref="Announcement.CommandLevel"/> that restores and records need. A server's level grows with each new kind of
+    /// command, so that a leader can wait until every server is upgraded.
     /// </summary>
     public const int Level = 1;
+
+    /// <summary>The level of this version, from which on a session forgets no command that it has not applied.</summary>
+    internal const int SessionGapsLevel = 2;
 
     private protected ClusterCommand() { }
 

@@ -34,11 +34,13 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
         _failed.Clear();
     }
 
-    /// <summary>Whether a server of the Raft configuration counts as alive.</summary>
+    /// <summary>
+    /// Whether a server of the Raft configuration counts as alive. One that was just admitted has a timeout to answer.
+    /// </summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) =>
         server.Id == _self || now - _leadingSince <= timeout
-        || (members.Find(server.Id, server.Disk, Places?.AddressOf(server) ?? server.Address) is { AnsweredAt: { } answered }
-            && now - answered <= timeout);
+        || (members.Find(server.Id, server.Disk, Places?.AddressOf(server) ?? server.Address) is { } member
+            && (now - member.AnsweredAt <= timeout || now - member.AdmittedAt <= timeout));
 
     /// <summary>
     /// Whether a server outside the Raft configuration may join. A server that has answered before must answer now, and

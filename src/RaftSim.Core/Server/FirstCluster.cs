@@ -24,14 +24,14 @@ public sealed class FirstCluster
     public FirstCluster(IReadOnlyList<ListedPeer> listed, in PeerIdentity self, string region)
     {
         _region = region;
-        _self = self.Address;
+        _self = self.Address.Normalized;
         _met[_self] = new Met(self, null);
-        _listed = [.. listed.Select(peer => peer.Address)];
+        _listed = [.. listed.Select(peer => peer.Address.Normalized)];
         Listed = [.. _listed];
         ListHash = HashOf(Listed);
     }
 
-    /// <summary>The listed addresses, in order.</summary>
+    /// <summary>The listed addresses, in order, each in its normal spelling.</summary>
     public IReadOnlyList<ServerAddress> Listed { get; }
 
     /// <summary>A hash of <see cref="Listed"/>.</summary>
@@ -46,21 +46,22 @@ public sealed class FirstCluster
     public IReadOnlyList<PeerIdentity> MetPeers => _metPeers ??= [.. _met.Values.Select(met => met.Identity)];
 
     /// <summary>Whether an address is listed.</summary>
-    public bool IsListed(ServerAddress address) => _listed.Contains(address);
+    public bool IsListed(ServerAddress address) => _listed.Contains(address.Normalized);
 
     /// <summary>Whether a server was met at an address.</summary>
-    public bool HasMet(ServerAddress address) => _met.ContainsKey(address);
+    public bool HasMet(ServerAddress address) => _met.ContainsKey(address.Normalized);
 
     /// <summary>Records what a listed server has announced. Returns whether its identity is new.</summary>
     public bool Heard(in PeerIdentity identity, Announcement announcement)
     {
-        if (!IsListed(identity.Address) || identity.Address == _self)
+        ServerAddress address = identity.Address.Normalized;
+        if (!_listed.Contains(address) || address == _self)
         {
             return false;
         }
 
-        bool isNews = !_met.TryGetValue(identity.Address, out Met? before) || before.Identity != identity;
-        _met[identity.Address] = new Met(identity, announcement);
+        bool isNews = !_met.TryGetValue(address, out Met? before) || before.Identity != identity;
+        _met[address] = new Met(identity, announcement);
         _metPeers = isNews ? null : _metPeers;
         return isNews;
     }

@@ -31,7 +31,9 @@ public sealed record ConsensusStart(
     ServerOptions Options, ServerId Id, DiskId Disk, RecoveredState Recovered, MonoTime Now)
 {
     /// <summary>
-    /// Returns the address at which a server was last heard; none if it was not heard. Only the server's loop may call it.
+    /// Returns the address from which a configured server counts, which differs from the configured one after it has moved. For
+    /// another server, returns where it was last heard, or none. Only the server's loop may call it, and not before
+    /// <see cref="IConsensusEngine.Start"/> has returned.
     /// </summary>
     public Func<ServerId, ServerAddress> AddressOf { get; init; } = static _ => default;
 }

@@ -12,4 +12,10 @@ public interface ITransport
     /// is full or this transport cannot reach the address. True promises nothing. Never throws.
     /// </summary>
     bool TrySend(in Envelope envelope);
+
+    /// <summary>
+    /// Reports that messages to an address reach the wrong server. If the address is a name with several records, later messages
+    /// take the next one. Returns whether there is another; by default there is not. Never waits, never throws.
+    /// </summary>
+    bool Reroute(ServerAddress address) => false;
 }

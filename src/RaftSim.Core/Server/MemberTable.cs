@@ -46,6 +46,9 @@ public sealed class Member
 
     /// <summary>What it has announced about itself; <see langword="null"/> before its first announcement.</summary>
     public Announcement? Announcement { get; internal set; }
+
+    /// <summary>When its latest announcement arrived.</summary>
+    internal MonoTime AnnouncedAt { get; set; }
 }
 
 /// <summary>

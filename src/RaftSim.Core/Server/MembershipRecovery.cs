@@ -93,7 +93,7 @@ public sealed record MembershipRecovery
         ServerAddress moved = MovedTo(before, self, listed);
         ConfiguredServer[] servers = [.. before.Servers.ToArray()
             .Select(server => server.Id == self.Id && !moved.IsNone ? server with { Address = moved } : server)
-            .Where(server => listed.Contains(server.Address))
+            .Where(server => listed.Any(server.Address.IsSameAs))
             .Select(server => server with { Suffrage = Suffrage.Voter })];
         Configuration after = new(servers);
         LogIndex last = contents.Last.Index;
@@ -128,8 +128,8 @@ public sealed record MembershipRecovery
     private static ServerAddress MovedTo(Configuration before, in ConfiguredServer self, IReadOnlyList<ServerAddress> listed)
     {
         ServerAddress[] known = [.. before.Servers.ToArray().Select(server => server.Address)];
-        ServerAddress[] unknown = [.. listed.Where(address => !known.Contains(address))];
-        return unknown.Length == 1 && !listed.Contains(self.Address) ? unknown[0] : default;
+        ServerAddress[] unknown = [.. listed.Where(address => !known.Any(address.IsSameAs))];
+        return unknown.Length == 1 && !listed.Any(self.Address.IsSameAs) ? unknown[0] : default;
     }
 
     private static string Objection(LogReading reading, LogContents contents, IReadOnlyList<ServerAddress> listed)
@@ -155,13 +155,13 @@ public sealed record MembershipRecovery
         string there = string.Join(", ", before.Servers.ToArray().Select(server => server.Address.Value));
         foreach (ServerAddress address in listed)
         {
-            if (address != moved && !before.Servers.ToArray().Any(server => server.Address == address))
+            if (address != moved && !before.Servers.ToArray().Any(server => server.Address.IsSameAs(address)))
             {
                 return $"{address} is not in {latest}; there are {there}";
             }
         }
 
-        if (moved.IsNone && !listed.Contains(self.Address))
+        if (moved.IsNone && !listed.Any(self.Address.IsSameAs))
         {
             return $"must include {self.Address}, the server that this folder belongs to";
         }

@@ -13,13 +13,16 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
     /// <summary>The latest Raft configuration, which contains the names of servers that joined by request.</summary>
     internal Configuration Configuration { get; set; } = Configuration.Empty;
 
+    /// <summary>What leaders have said about the servers.</summary>
+    internal Roster? Roster { get; init; }
+
     /// <summary>
-    /// Returns the name of the server at an address: the one that it announced, otherwise the one that the operator
-    /// listed or that it joined with; empty if no name is known.
+    /// Returns the name of the server at an address: the one that it announced here or to a leader, otherwise the one that the
+    /// operator listed or that it joined with; empty if no name is known.
     /// </summary>
     public string At(ServerAddress address)
     {
-        if (address == options.Address)
+        if (address.IsSameAs(options.Address))
         {
             return Own;
         }
@@ -29,22 +32,29 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
             return announced.MemberName;
         }
 
+        ConfiguredServer configured = default;
+        foreach (ConfiguredServer server in Configuration.Servers)
+        {
+            configured = server.Address == address ? server : configured;
+        }
+
+        if (Roster?.Find(configured.Id)?.Member is { Version.Length: > 0 } told)
+        {
+            return told.Node;
+        }
+
         foreach (ListedPeer peer in options.Peers)
         {
-            if (peer.Address == address && peer.Name.Length > 0)
+            if (peer.Address.IsSameAs(address) && peer.Name.Length > 0)
             {
                 return $"{peer.Name}.{options.Region}";
             }
         }
 
-        foreach (ConfiguredServer server in Configuration.Servers)
-        {
-            if (server.Address == address)
-            {
-                return server.JoinedAs;
-            }
-        }
-
-        return "";
+        return configured.JoinedAs ?? "";
     }
+
+    /// <summary>Returns the name of another server, wherever it runs; empty if it is not known.</summary>
+    internal string Of(in ConfiguredServer server) => members.Find(server.Id, server.Disk)?.Announcement?.MemberName
+        ?? (Roster?.Find(server.Id)?.Member is { Version.Length: > 0 } told ? told.Node : server.JoinedAs);
 }

@@ -163,10 +163,13 @@ public sealed record Announcement
     public string Rejection { get; init; } = "";
 
     /// <summary>
-    /// The <see cref="ClusterCommand.Level"/> of the sender, which shows the commands in the log that it can apply. 0
-    /// means all commands except those for restores and records.
+    /// Shows which commands in the log the sender can apply. 0 means all commands except those for restores and records, which
+    /// need <see cref="ClusterCommand.Level"/>.
     /// </summary>
     public int CommandLevel { get; init; }
+
+    /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
+    internal ServerAddress NotAt { get; init; }
 }
 
 /// <summary>
@@ -189,7 +192,11 @@ public enum JoinIntent : byte
 
 /// <summary>The leader's autopilot asks a server for its stats.</summary>
 /// <param name="Round">The leader's number for this round; the answer contains it.</param>
-public sealed record StatsRequest(ulong Round);
+public sealed record StatsRequest(ulong Round)
+{
+    /// <summary>News about the other servers. Leaders of older versions send none.</summary>
+    internal RosterPart? Roster { get; init; }
+}
 
 /// <summary>A server's stats.</summary>
 /// <param name="Round">The round of the request.</param>
@@ -198,6 +205,9 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
 {
     /// <summary>Whether its disk is full. Servers of older versions do not report it.</summary>
     public bool IsDiskFull { get; init; }
+
+    /// <summary>The version of the leader's roster that the server has.</summary>
+    internal ulong RosterVersion { get; init; }
 }
 
 /// <summary>

@@ -10,8 +10,8 @@ public sealed partial class ServerNode
     // The index of the entry that admits a server, until that entry is committed; 0 for none.
     private LogIndex _admission;
 
-    // Admits a server that is not in the configuration, as a non-voter. A configured server with its address or id is
-    // its former self and is removed first, unless that one still answers.
+    // Admits a server that is not in the configuration, as a non-voter. A configured server with its address, id or name
+    // is its former self and is removed first, unless that one still answers.
     private void Welcome(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         bool asks = announcement.Intent == JoinIntent.Asks;
@@ -40,7 +40,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (FormerSelf(envelope, now) is { } former)
+        if (FormerSelf(envelope, announcement, now) is { } former)
         {
             Replace(former, envelope, announcement, who, now);
             return;
@@ -130,14 +130,15 @@ public sealed partial class ServerNode
             || configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
     }
 
-    // Returns the configured server that has the id or the address of another one. If there are two, one that is alive prevents
-    // the admission, so the other one must not be removed for it.
-    private ConfiguredServer? FormerSelf(in Envelope envelope, MonoTime now)
+    // Returns the configured server that has the id, the address or the name of another one. If there are several, one that is
+    // alive prevents the admission, so the others must not be removed for it.
+    private ConfiguredServer? FormerSelf(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         ConfiguredServer? former = null;
         foreach (ConfiguredServer server in _raft!.Configuration.Servers)
         {
-            bool isSame = server.Id == envelope.From || server.Address == envelope.FromAddress;
+            bool isSame = server.Id == envelope.From || server.Address.IsSameAs(envelope.FromAddress)
+                || string.Equals(NameOf(server), announcement.MemberName, StringComparison.Ordinal);
             if (isSame && (former is null || _detector.IsAlive(server, now)))
             {
                 former = server;
@@ -147,15 +148,25 @@ public sealed partial class ServerNode
         return former;
     }
 
-    // Removes a configured server that has the id or the address of another one, after it has been silent for the
+    private string NameOf(in ConfiguredServer server) => server.Id == Id ? _names.Own : _names.Of(server);
+
+    // Removes a configured server that has the id, the address or the name of another one, after it has been silent for the
     // failure timeout.
     private void Replace(
         in ConfiguredServer server, in Envelope envelope, Announcement announcement, string who, MonoTime now)
     {
         bool isSameFolder = server.Id == envelope.From && server.Disk == envelope.FromDisk;
+        bool isOnlyName = server.Id != envelope.From && !server.Address.IsSameAs(envelope.FromAddress);
         ServerAddress place = _places!.AddressOf(server);
         if (_detector.IsAlive(server, now))
         {
+            if (isOnlyName)
+            {
+                Reject(envelope, announcement, ReasonCode.SameName,
+                    $"{who} is not let in: the name {announcement.Name} belongs to the running server at {place}");
+                return;
+            }
+
             if (isSameFolder && HasAnsweredBeside(server, place, envelope))
             {
                 ReportCopy(server.Id, place, envelope.FromAddress);
@@ -171,6 +182,7 @@ public sealed partial class ServerNode
 
         ReasonCode reason = server.Id == envelope.From ? ReasonCode.SameIdNewFolder : ReasonCode.SameAddress;
         reason = isSameFolder ? ReasonCode.NewAddress : reason;
+        reason = isOnlyName ? ReasonCode.SameName : reason;
         string text = isSameFolder
             ? $"{server.Id} is removed at {server.Address}: it returns as {who}"
             : $"{server.Id} is removed: {who} comes in its place with another data folder";

@@ -1,5 +1,4 @@
 using System.Globalization;
-using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -10,51 +9,16 @@ public sealed partial class ServerNode
     private AgentReply DescribeAgent(MonoTime now)
     {
         RaftStatus status = _raft!.Status;
-        SortedDictionary<ServerId, AgentMember> members = [];
-        foreach (Member member in _members.All)
-        {
-            // A server that was wiped or has moved is listed once, as it was last heard.
-            bool isLatest = _members.FindLatest(member.Id) == member && _members.FindLatest(member.Address) == member;
-            if (isLatest && member.Id != Id)
-            {
-                members[member.Id] = Describe(status.Configuration, member, now);
-            }
-        }
-
-        foreach (ConfiguredServer server in status.Configuration.Servers)
-        {
-            members.TryAdd(server.Id, new(server.Id, NodeNameAt(server.Address), server.Address, NodeStatus.Failed)
-            {
-                Region = _options.Region,
-            });
-        }
-
-        members[Id] = new(Id, _names.Own, _options.Address, NodeStatus.Alive)
-        {
-            Region = _options.Region,
-            Version = _options.Version,
-            RaftProtocol = AutopilotView.RaftProtocol,
-            Meta = _options.Meta,
-        };
-        return new AgentReply(status, [.. members.Values])
+        return new AgentReply(status, ListMembers(status, now))
         {
             Leader = status.Leader.IsNone ? default : AddressOf(status.Leader),
             LeaderContact = status.LeaderContact is { } heard ? now - heard : null,
+            RecoveredThrough = _recoveredThrough,
         };
     }
 
-    private AgentMember Describe(Configuration configuration, Member member, MonoTime now)
-    {
-        NodeStatus silent = configuration.Contains(member.Id) ? NodeStatus.Failed : NodeStatus.Left;
-        return new(
-            member.Id, NodeNameAt(member.Address), member.Address, _detector.IsHeard(member, now) ? NodeStatus.Alive : silent)
-        {
-            Region = member.Announcement?.Region ?? _options.Region,
-            Version = member.Announcement?.Version ?? "",
-            RaftProtocol = member.Announcement?.RaftProtocol ?? 0,
-            Meta = member.Announcement?.Meta ?? SortedTags.Empty,
-        };
-    }
+    private IReadOnlyList<AgentMember> ListMembers(RaftStatus status, MonoTime now) =>
+        _memberView.List(status, _leadsSince, _recoveredThrough, now);
 
     private RaftConfigurationReply DescribeConfiguration()
     {
@@ -62,11 +26,13 @@ public sealed partial class ServerNode
         List<RaftConfigurationServer> servers = [];
         foreach (ConfiguredServer server in status.Configuration.Servers)
         {
-            bool isSelf = server.Id == Id;
-            int? protocol = isSelf ? AutopilotView.RaftProtocol : _members.FindLatest(server.Address)?.Announcement?.RaftProtocol;
+            int protocol = server.Id == Id
+                ? AutopilotView.RaftProtocol
+                : _members.FindLatest(server.Address)?.Announcement?.RaftProtocol
+                    ?? _roster.Find(server.Id)?.Member.RaftProtocol ?? 0;
             servers.Add(new RaftConfigurationServer(
                 server.Id, NodeNameAt(server.Address), server.Address, server.Id == status.Leader, server.Suffrage,
-                protocol?.ToString(CultureInfo.InvariantCulture) ?? "unknown"));
+                protocol > 0 ? protocol.ToString(CultureInfo.InvariantCulture) : "unknown"));
         }
 
         return new RaftConfigurationReply(status.ConfigurationIndex, servers)
@@ -84,7 +50,7 @@ public sealed partial class ServerNode
     private string NodeNameAt(ServerAddress address)
     {
         string name = _names.At(address);
-        return name.Length == 0 ? "(unknown)" : name;
+        return name.Length == 0 ? MemberView.Unknown : name;
     }
 
     // The human-readable name of a server: its node name, or its id if the name is not known.

@@ -40,6 +40,11 @@ public sealed partial class ServerNode
                 Remember(autopilotEvent, now);
             }
 
+            if (ready.StatsFrom.Count > 0)
+            {
+                _roster.Update(ListMembers(_raft!.Status, now), now);
+            }
+
             foreach (ServerId server in ready.StatsFrom)
             {
                 AskStats(server, ready.StatsRound);
@@ -59,19 +64,26 @@ public sealed partial class ServerNode
     {
         if (_raft!.Configuration.TryFind(id, out ConfiguredServer server))
         {
-            Send(id, server.Disk, _places!.AddressOf(server), Lane.Datagram, ServerMessage.Of(new StatsRequest(round)));
+            StatsRequest request = new(round) { Roster = _roster.PartFor(id) };
+            Send(id, server.Disk, _places!.AddressOf(server), Lane.Datagram, ServerMessage.Of(request));
         }
     }
 
     private void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
         RaftStatus status = _raft!.Status;
+        if (envelope.From == status.Leader && request.Round != 0)
+        {
+            _roster.Take(request.Roster, now);
+        }
+
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
         Send(envelope.From, envelope.FromDisk, envelope.FromAddress, Lane.Datagram, ServerMessage.Of(
             new StatsReply(request.Round, new ServerStats(contact, status.LastTerm, status.LastIndex))
             {
                 IsDiskFull = _isToldFull,
+                RosterVersion = _roster.Version,
             }));
     }
 
@@ -85,6 +97,7 @@ public sealed partial class ServerNode
             && server.Disk == envelope.FromDisk && _places!.IsAt(server, envelope.FromAddress);
         if (isMember && _autopilot.IsRunning)
         {
+            _roster.Acknowledge(envelope.From, reply.RosterVersion);
             _autopilot.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
         }
     }
@@ -176,13 +189,6 @@ public sealed partial class ServerNode
     {
         foreach (ConfiguredServer server in _raft!.Configuration.Servers)
         {
-            // A server that was just admitted has not had time to answer.
-            Member? member = _members.Find(server.Id, server.Disk, _places!.AddressOf(server));
-            if (member is { AnsweredAt: null, AdmittedAt: { } admitted } && now - admitted <= _options.FailureTimeout)
-            {
-                continue;
-            }
-
             switch (_detector.TakeChange(server, now))
             {
                 case true:

@@ -58,7 +58,14 @@ public sealed partial class ServerNode
 
     private void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        ProposeOutcome outcome = _raft!.Propose([new Proposal(WireCodec.EncodeCommand(command))], now);
+        // Every command of a caller enters the log here, whatever was checked before.
+        if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
+        {
+            Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
+            return;
+        }
+
+        ProposeOutcome outcome = _raft!.Propose([new Proposal(bytes)], now);
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:

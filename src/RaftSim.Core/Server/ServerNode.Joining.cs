@@ -10,6 +10,9 @@ public sealed partial class ServerNode
     private readonly SortedSet<ServerAddress> _contacts = [];
     private readonly List<JoinAttempt> _joinAttempts = [];
 
+    // The outcomes for the addresses that the server was started with, until it has joined.
+    private JoinAttempt? _firstJoin;
+
     // Whether this server asks to join. This lasts until a leader has the server in its configuration.
     private bool _asksToJoin;
 
@@ -31,6 +34,19 @@ public sealed partial class ServerNode
         }
 
         _asksToJoin = _options.Join.Count > 0;
+        _firstJoin = _asksToJoin ? new JoinAttempt(_options.Join) : null;
+    }
+
+    // No caller waits for the join that a server was started with, so the log must say why it does not succeed.
+    private void FollowJoin(MonoTime now)
+    {
+        _asksToJoin &= !IsMember;
+        _firstJoin = IsEmpty ? _firstJoin : null;
+        if (now - _startedAt >= _options.FailureTimeout && _firstJoin?.Conclude() is { Joined: 0 } outcome)
+        {
+            RefuseOnce(EventAction.JoinCluster, ReasonCode.Unavailable,
+                $"{_options.Name} has not joined a cluster yet: {outcome.Error}", default);
+        }
     }
 
     private bool AddContact(ServerAddress address) =>
@@ -125,7 +141,7 @@ public sealed partial class ServerNode
         ServerAddress asked = answer.AskedAt;
         if (DifferenceFrom(envelope, answer) is { } difference)
         {
-            Object(asked, difference, envelope.From, isFinal: true);
+            Object(asked, difference, envelope.From, isFinal: !_transport.Reroute(asked));
             return;
         }
 
@@ -141,7 +157,7 @@ public sealed partial class ServerNode
         }
 
         PeerIdentity identity = new(asked, envelope.From, envelope.FromDisk);
-        _joinAttempts.ForEach(attempt => attempt.Met(identity));
+        ForAllJoins(attempt => attempt.Met(identity));
         if (IntentAt(now) != JoinIntent.Asks)
         {
             return;
@@ -150,8 +166,15 @@ public sealed partial class ServerNode
         if (answer.IsEmpty)
         {
             string text = $"{answer.Name} at {envelope.FromAddress} belongs to no cluster yet";
-            _joinAttempts.ForEach(attempt => attempt.Objected(asked, text, isFinal: false));
+            ForAllJoins(attempt => attempt.Objected(asked, text, isFinal: false));
+            _transport.Reroute(asked);
             return;
+        }
+
+        if (answer.LeaderAt.IsNone)
+        {
+            _firstJoin?.Objected(asked, $"{answer.Name} at {envelope.FromAddress} knows no leader", isFinal: false);
+            _transport.Reroute(asked);
         }
 
         _asksToJoin |= _joinAttempts.Count > 0;
@@ -162,22 +185,22 @@ public sealed partial class ServerNode
         }
     }
 
-    // Handles a message to the server that was here before with another data folder. A server with an empty folder that
-    // is to join finds the cluster by it, even if the members that it was told to ask are gone.
-    private void HearForFormerSelf(in Envelope envelope)
-    {
-        if (_asksToJoin && IsEmpty && !envelope.Cluster.IsNone)
-        {
-            AddContact(envelope.FromAddress);
-        }
-    }
-
     // Handles a message from this server to itself: an address to join may be another name for its own one.
     private void HearItself(in Envelope envelope)
     {
         ServerAddress address = envelope.ToAddress;
         string text = $"{address} is {_options.Name} itself";
-        _joinAttempts.ForEach(attempt => attempt.Objected(address, text, isFinal: true));
+        bool isFinal = !_transport.Reroute(address);
+        ForAllJoins(attempt => attempt.Objected(address, text, isFinal));
+    }
+
+    private void ForAllJoins(Action<JoinAttempt> note)
+    {
+        _joinAttempts.ForEach(note);
+        if (_firstJoin is not null)
+        {
+            note(_firstJoin);
+        }
     }
 
     private void TakeInvitation(in Envelope envelope, Announcement invitation, MonoTime now)
@@ -197,6 +220,7 @@ public sealed partial class ServerNode
     private void Object(ServerAddress asked, (ReasonCode Reason, string Text) objection, ServerId subject, bool isFinal)
     {
         _joinAttempts.ForEach(attempt => attempt.Objected(asked, objection.Text, isFinal));
+        _firstJoin?.Met(new PeerIdentity(asked, subject, default));
         RefuseOnce(EventAction.JoinCluster, objection.Reason, $"no join: {objection.Text}", subject);
     }
 

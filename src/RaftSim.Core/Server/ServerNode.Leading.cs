@@ -38,6 +38,7 @@ public sealed partial class ServerNode
         {
             _leadsSince = now;
             _taken.Begin(term);
+            _roster.BeginTerm();
             _detector.BeginTerm(Id, now);
             ClusterTimeAt(now);
         }

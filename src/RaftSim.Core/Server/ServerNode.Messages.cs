@@ -16,9 +16,16 @@ public sealed partial class ServerNode
             return;
         }
 
+        if (received.Message.Body is Announcement { NotAt: { IsNone: false } misrouted }
+            && received.ToAddress.IsSameAs(_options.Address))
+        {
+            _transport.Reroute(misrouted);
+            return;
+        }
+
         if (!IsForThisServer(received))
         {
-            HearForFormerSelf(received);
+            TakeStray(received, now);
             return;
         }
 
@@ -197,7 +204,12 @@ public sealed partial class ServerNode
         _log.MarkIfIdle();
         RaftStatus status = _raft!.Status;
         JudgeOwnPlace(now);
-        _asksToJoin &= !IsMember;
+        FollowJoin(now);
+        if (status.Role == RaftRole.Leader && _engine is not null)
+        {
+            CallSilentServers(now);
+        }
+
         if (status.Role == RaftRole.Leader || _isLeaving)
         {
             return;
@@ -209,7 +221,8 @@ public sealed partial class ServerNode
             Announce(configured, wantsAnswer: true);
         }
 
-        bool wantsAnswer = IsEmpty || !_hasAnnounced || _asksToJoin || IsLongLeaderless(now);
+        // Without the leader's roster, this server learns of the others only from their answers.
+        bool wantsAnswer = IsEmpty || !_hasAnnounced || _asksToJoin || IsLongLeaderless(now) || now >= _roster.MissingSince;
         _hasAnnounced = true;
         if (!status.Leader.IsNone && !wantsAnswer && AddressOf(status.Leader) is { IsNone: false } leader)
         {
@@ -220,7 +233,7 @@ public sealed partial class ServerNode
         foreach (ListedPeer peer in _options.Peers)
         {
             bool isUnmet = !_first!.HasMet(peer.Address);
-            if (peer.Address != _options.Address && (isRegular || isUnmet || peer.Address == _first.Writer))
+            if (!peer.Address.IsSameAs(_options.Address) && (isRegular || isUnmet || peer.Address.IsSameAs(_first.Writer)))
             {
                 Announce(peer.Address, wantsAnswer && (isRegular || isUnmet));
             }
@@ -249,11 +262,11 @@ public sealed partial class ServerNode
         Meta = _options.Meta,
         IsEmpty = IsEmpty,
         PeerListHash = _first!.ListHash,
-        Met = AgreesToForm && receiver == _first.Writer ? _first.MetPeers : [],
+        Met = AgreesToForm && receiver.IsSameAs(_first.Writer) ? _first.MetPeers : [],
         AddedAt = own.AddedAt,
         ConfiguredAddress = _places!.AddressLeft(own),
         Intent = Intent,
-        CommandLevel = ClusterCommand.Level,
+        CommandLevel = ClusterCommand.SessionGapsLevel,
     };
 
     private void Answer(in Envelope envelope, Announcement question, string rejection = "")
@@ -270,13 +283,20 @@ public sealed partial class ServerNode
 
     private void TakeAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
+        // A server may be asked to join by any name that leads to it. All other announcements are for the server at one address.
+        if (announcement.Intent == JoinIntent.None && !envelope.ToAddress.IsSameAs(_options.Address))
+        {
+            ReportWrongRoute(envelope, now);
+        }
+
         TakeJoinNews(envelope, announcement, now);
         if (IsStranger(envelope, announcement))
         {
             return;
         }
 
-        _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now).Announcement = announcement;
+        Member member = _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
+        (member.Announcement, member.AnnouncedAt) = (announcement, now);
         if (!announcement.TwinAt.IsNone && !announcement.TwinAt.IsSameAs(_options.Address))
         {
             MeetTwinAt(announcement.TwinAt, isFirst: false, now);
@@ -314,25 +334,27 @@ public sealed partial class ServerNode
         // separate message for each one. All other servers are informed only at the usual times: among hundreds of
         // servers, each would otherwise write to all others after every change.
         _tellNewsAt = isNews ? MonoTime.Min(_tellNewsAt, now + (_options.AnnounceInterval / 50)) : _tellNewsAt;
-        if (!MayForm || (announcement.Intent == JoinIntent.Asks && !_first.IsListed(envelope.FromAddress)))
+        if (MayForm && (announcement.Intent != JoinIntent.Asks || _first.IsListed(envelope.FromAddress)))
         {
-            return;
+            ReportObstacleToForming(envelope, announcement);
+            TryForm(now);
         }
+    }
 
+    private void ReportObstacleToForming(in Envelope envelope, Announcement announcement)
+    {
         if (!string.Equals(announcement.Region, _options.Region, StringComparison.Ordinal))
         {
             RefuseOnce(EventAction.FormCluster, ReasonCode.OtherRegion,
                 $"{announcement.Name} at {envelope.FromAddress} is of region {announcement.Region}, not "
                 + $"{_options.Region}: no cluster forms with it", envelope.From);
         }
-        else if (announcement.PeerListHash != _first.ListHash)
+        else if (announcement.PeerListHash != _first!.ListHash)
         {
             RefuseOnce(EventAction.FormCluster, ReasonCode.OtherPeers,
                 $"{announcement.Name} at {envelope.FromAddress} was told of other servers than "
                 + string.Join(", ", _first.Listed) + ": no cluster forms before the lists are the same", envelope.From);
         }
-
-        TryForm(now);
     }
 
     // A server with a log of another cluster cannot take any entry of this one. Its announcement is not a sign of life
@@ -347,9 +369,13 @@ public sealed partial class ServerNode
 
         if (announcement.AskedAt.IsNone && announcement.Intent != JoinIntent.Invites)
         {
+            bool isAtMembersAddress = _raft!.Configuration.Servers.ToArray().Select(static server => server.Address)
+                .Any(envelope.FromAddress.IsSameAs);
             RefuseOnce(EventAction.AddServer, ReasonCode.OtherCluster,
                 $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}: "
-                + "it is not let in", envelope.From);
+                + "it is not let in"
+                + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinInstead}" : ""),
+                envelope.From);
         }
 
         if (announcement.WantsAnswer)

@@ -23,7 +23,7 @@ public sealed partial class ServerNode
 
     private void TakeRequest(ulong requestId, ServerRequest request, MonoTime now)
     {
-        if (Objection(request) is ErrorReply objection)
+        if (Objection(request, now) is ErrorReply objection)
         {
             _events.Replied(requestId, objection);
             return;
@@ -41,7 +41,7 @@ public sealed partial class ServerNode
         ScheduleCheck(now);
     }
 
-    private ErrorReply? Objection(ServerRequest request)
+    private ErrorReply? Objection(ServerRequest request, MonoTime now)
     {
         if (_requests.Count >= Limits.PendingRequestsMax)
         {
@@ -53,7 +53,7 @@ public sealed partial class ServerNode
             return new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has not read its data folder yet");
         }
 
-        if (SessionObjection(request) is { } objection)
+        if ((SessionObjection(request) ?? ObjectionOfFormerCluster(request, now)) is { } objection)
         {
             return objection;
         }
@@ -129,7 +129,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (Objection(forwarded.Request) is ErrorReply objection)
+        if (Objection(forwarded.Request, now) is ErrorReply objection)
         {
             Reply(pending, objection);
             return;

@@ -24,7 +24,10 @@ public sealed partial class ServerNode
         };
         Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = WallTimeAt(now) }, now);
 
-        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time);
+        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
+        {
+            ForgetsGaps = verb == SessionVerb.Propose && !IsKnownToAll(ClusterCommand.SessionGapsLevel),
+        };
     }
 
     // Continues from the committed cluster time by this leader's clock. Until this leader is ready, the result may be too low.

@@ -13,6 +13,9 @@ public sealed partial class ServerNode
     private RecoveredState? _forming;
     private bool _isClusterUnsaved;
 
+    // Whether the formation delay has passed.
+    private bool _hasListened;
+
     // Starts the consensus after the log was read and the snapshot before it, if any, was restored.
     private void Start(SnapshotHandle? snapshot, MonoTime now)
     {
@@ -34,6 +37,9 @@ public sealed partial class ServerNode
         _recoveredThrough = status.LastIndex;
         Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
             ? $"{_options.Name} starts with an empty log as {Id}"
+                + (MayForm && _options.FormationDelay > Duration.Zero
+                    ? $", and listens for {_options.FormationDelay} before it forms a cluster"
+                    : "")
             : $"{_options.Name} starts as {Id} with a log to index {status.LastIndex}, term {status.Term}"
                 + (snapshot is null ? "" : $", and a snapshot of index {snapshot.Last.Index}"));
         TryForm(now);
@@ -43,7 +49,7 @@ public sealed partial class ServerNode
     {
         _raft = _engine?.Start(new ConsensusStart(_options, Id, Disk, recovered, now)
         {
-            AddressOf = server => _members.FindLatest(server)?.Address ?? default,
+            AddressOf = AddressOf,
         })
             ?? new RaftNode(_options.Raft with { Self = Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
         _told = Told.Of(_raft);
@@ -55,12 +61,14 @@ public sealed partial class ServerNode
     private bool IsEmpty => _raft!.LastIndex == LogIndex.Zero;
 
     // A server that follows a leader belongs to a running cluster, even if no entry has reached it yet.
-    private bool AgreesToForm => IsEmpty && _raft!.Leader.IsNone;
+    private bool AgreesToForm => IsEmpty && _raft!.Leader.IsNone && _hasListened && !_asksToJoin;
 
     // Everything is written as one batch, so cluster id, term and first configuration are stored together or not at all.
     private void TryForm(MonoTime now)
     {
-        if (_forming is not null || !Cluster.IsNone || !IsEmpty || !MayForm || _first!.TryForm(out _) is not { } configuration)
+        _hasListened = now - _startedAt >= _options.FormationDelay;
+        if (_forming is not null || !Cluster.IsNone || !IsEmpty || !MayForm || !_hasListened
+            || _first!.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
         {
             return;
         }
@@ -79,6 +87,23 @@ public sealed partial class ServerNode
             FormingSequence, _forming.Cluster, _forming.HardState, null, new ReadOnlyMemory<LogEntry>[] { entries }));
         _log.Flush();
         TakeLogEvents(now);
+    }
+
+    private bool HasDistinctNames(Configuration configuration)
+    {
+        SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            string name = NameOf(server);
+            if (!owners.TryAdd(name, server.Address))
+            {
+                RefuseOnce(EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
+                    + $"are both called {name}: no cluster forms before each has a name of its own", server.Id);
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private void FinishForming(MonoTime now)

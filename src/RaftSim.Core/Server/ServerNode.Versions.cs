@@ -31,6 +31,19 @@ public sealed partial class ServerNode
         return pending.Obstacle is not null;
     }
 
+    private bool IsKnownToAll(int level)
+    {
+        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        {
+            if (server.Id != Id && (_members.Find(server.Id, server.Disk)?.Announcement?.CommandLevel ?? 0) < level)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     private ErrorReply TooOld(ServerId server, Announcement announcement) => new(
         ServerErrorKind.Refused,
         $"{Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");

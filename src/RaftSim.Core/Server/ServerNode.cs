@@ -27,6 +27,8 @@ public sealed partial class ServerNode
     private readonly ReplicatedState _replicated = new();
     private readonly ClusterState _state;
     private readonly NodeNames _names;
+    private readonly Roster _roster;
+    private readonly MemberView _memberView;
     private readonly AutopilotDriver _autopilot;
     private readonly PendingRequests _requests = new();
     private readonly SortedSet<string> _refusalsTold = new(StringComparer.Ordinal);
@@ -87,7 +89,10 @@ public sealed partial class ServerNode
         _wallClockOrigin = options.WallClockOrigin;
         _announceAt = now;
         _members = new MemberTable { SilenceMax = options.FailureTimeout };
-        _names = new NodeNames(options, _members);
+        _answerStrayAt = now;
+        _roster = new Roster(_incarnation >> 1);
+        _names = new NodeNames(options, _members) { Roster = _roster };
+        _memberView = new MemberView(options, _members, _roster, _names);
         _detector = new FailureDetector(_members, options.FailureTimeout);
         _view = new AutopilotView(options, _members, _detector, _names);
         _autopilot = new AutopilotDriver(
@@ -183,6 +188,7 @@ public sealed partial class ServerNode
             if (now >= MonoTime.Min(_announceAt, _tellNewsAt))
             {
                 AnnounceItself(now);
+                TryForm(now);
             }
 
             RetryFetchIfDue(now);

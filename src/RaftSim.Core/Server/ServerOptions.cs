@@ -138,6 +138,13 @@ public sealed record ServerOptions
     [Description("Time between a server's announcements of itself")]
     public Duration AnnounceInterval { get; init; } = Duration.Seconds(1);
 
+    /// <summary>
+    /// How long a server with an empty folder listens before it forms a cluster. If a cluster writes to the server that had this
+    /// address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative; default 0.
+    /// </summary>
+    [Description("How long a server with an empty folder listens for its former cluster before it forms one")]
+    public Duration FormationDelay { get; init; }
+
     /// <summary>Silence after which the leader treats a server as failed. Positive; default 5 s.</summary>
     [Description("Silence after which a server is treated as failed")]
     public Duration FailureTimeout { get; init; } = Duration.Seconds(5);
@@ -220,6 +227,7 @@ public sealed record ServerOptions
         problems.CheckPositive(AutopilotStateInterval, nameof(AutopilotStateInterval));
         problems.CheckPositive(AutopilotReconcileInterval, nameof(AutopilotReconcileInterval));
         problems.CheckPositive(AnnounceInterval, nameof(AnnounceInterval));
+        problems.Check(FormationDelay >= Duration.Zero, nameof(FormationDelay), FormationDelay, "must not be negative");
         problems.CheckPositive(FailureTimeout, nameof(FailureTimeout));
         problems.CheckPositive(RpcHoldTimeout, nameof(RpcHoldTimeout));
         problems.CheckPositive(RequestTimeout, nameof(RequestTimeout));
@@ -253,13 +261,13 @@ public sealed record ServerOptions
         {
             problems.Check(!peer.Address.IsNone, nameof(Peers), peer.Name, "must have an address");
             problems.Check(peer.Name is not null, nameof(Peers), peer.Address, "must have a name, empty if it is not known");
-            problems.Check(peer.Address.IsNone || addresses.Add(peer.Address), nameof(Peers), peer.Address,
+            problems.Check(peer.Address.IsNone || addresses.Add(peer.Address.Normalized), nameof(Peers), peer.Address,
                 "must not be listed twice");
             problems.Check(string.IsNullOrEmpty(peer.Name) || names.Add(peer.Name), nameof(Peers), peer.Name,
                 "must not be listed twice");
         }
 
-        problems.Check(addresses.Contains(Address), nameof(Peers), string.Join(", ", addresses),
+        problems.Check(addresses.Contains(Address.Normalized), nameof(Peers), string.Join(", ", addresses),
             $"must include this server's own address, {Address}");
     }
 

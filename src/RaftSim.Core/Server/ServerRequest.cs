@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -43,17 +44,13 @@ public abstract record ServerRequest
     public string? TraceParent { get; init; }
 
     /// <summary>Returns why every server refuses the request because of its size; <see langword="null"/> if none does.</summary>
-    public string? SizeProblem()
+    public string? SizeProblem() => this switch
     {
-        (string what, int bytes) = this switch
-        {
-            ProposeRequest propose => ("command", propose.Payload.Length),
-            QueryRequest query => ("query", query.Query.Length),
-            RestoreSnapshotRequest restore => ("part of a state", restore.Payload.Length),
-            _ => ("", 0),
-        };
-        return bytes > Limits.CommandBytesMax ? $"{what} of {bytes} bytes: at most {Limits.CommandBytesMax} are allowed" : null;
-    }
+        ProposeRequest propose => Limits.SizeProblem("command", propose.Payload.Length),
+        QueryRequest query => Limits.SizeProblem("query", query.Query.Length),
+        RestoreSnapshotRequest restore => Limits.SizeProblem("part of a state", restore.Payload.Length),
+        _ => Limits.SizeProblem("request", RequestMap.SizeOf(this)),
+    };
 }
 
 /// <summary>Appends a command for the user's state machine. Answer: <see cref="CommandReply"/>.</summary>

@@ -45,7 +45,7 @@ public sealed class SessionMachine(IStateMachine machine)
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.Remember(entry.Index, entry.Session.Target, result);
+            _sessions.Remember(entry.Index, entry.Session.Target, result, entry.Session.ForgetsGaps);
         }
 
         return new ApplyResult(entry.Index, result);

@@ -22,6 +22,9 @@ internal sealed record Session(
     ImmutableSortedDictionary<ulong, SessionAnswer> Answers,
     long AnswerBytes)
 {
+    /// <summary>The numbers from <see cref="OldestOpen"/> on that were applied, and whose answers are forgotten.</summary>
+    public ImmutableSortedSet<ulong> Forgotten { get; init; } = [];
+
     /// <summary>The last cluster time at which the session is still open.</summary>
     public Duration EndsAt => UsedAt + Lifetime;
 }
@@ -72,7 +75,7 @@ internal sealed class SessionTable
     }
 
     /// <summary>Stores the answer to a command that had to be applied.</summary>
-    public void Remember(LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result)
+    public void Remember(LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool forgetsGaps = false)
     {
         Session session = _sessions[command.Session];
         session = session with
@@ -82,8 +85,7 @@ internal sealed class SessionTable
         };
         while (session.AnswerBytes > Limits.SessionAnswerBytesMax && session.Answers.Count > 1)
         {
-            // The answer is forgotten as if the caller had asked for that, so its command will not be applied again, either.
-            session = Advance(session, session.Answers.First().Key + 1);
+            session = forgetsGaps ? Advance(session, session.Answers.First().Key + 1) : ForgetOldestAnswer(session);
         }
 
         _sessions[command.Session] = session;
@@ -122,6 +124,24 @@ internal sealed class SessionTable
         return new ApplyResult(index, default);
     }
 
+    // The number stays known, so that its command is not applied again. A lower number may still be on its way.
+    private static Session ForgetOldestAnswer(Session session)
+    {
+        (ulong number, SessionAnswer answer) = session.Answers.MinBy(static known => known.Value.Index);
+        session = session with
+        {
+            Answers = session.Answers.Remove(number),
+            AnswerBytes = session.AnswerBytes - answer.Result.Length,
+            Forgotten = session.Forgotten.Add(number),
+        };
+        while (session.Forgotten.Contains(session.OldestOpen))
+        {
+            session = Advance(session, session.OldestOpen + 1);
+        }
+
+        return session;
+    }
+
     private static Session Advance(Session session, ulong oldestOpen)
     {
         if (oldestOpen <= session.OldestOpen)
@@ -142,12 +162,20 @@ internal sealed class SessionTable
             bytes -= forgotten.Result.Length;
         }
 
-        return session with { OldestOpen = oldestOpen, Answers = answers, AnswerBytes = bytes };
+        return session with
+        {
+            OldestOpen = oldestOpen,
+            Answers = answers,
+            AnswerBytes = bytes,
+            Forgotten = session.Forgotten.IsEmpty
+                ? session.Forgotten
+                : [.. session.Forgotten.Where(number => number >= oldestOpen)],
+        };
     }
 
     private static ApplyResult? Judge(Session session, LogIndex index, ulong number)
     {
-        if (number < session.OldestOpen)
+        if (number < session.OldestOpen || session.Forgotten.Contains(number))
         {
             return new ApplyResult(index, default, ApplyOutcome.Forgotten);
         }

@@ -38,4 +38,11 @@ public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulon
 /// How long the cluster had been led when this was proposed, by its leaders' clocks. When applied, it never decreases
 /// from entry to entry.
 /// </param>
-public sealed record SessionUse(SessionVerb Verb, SessionNumber Target, Duration Lifetime, Duration ClusterTime);
+public sealed record SessionUse(SessionVerb Verb, SessionNumber Target, Duration Lifetime, Duration ClusterTime)
+{
+    /// <summary>
+    /// Whether the command follows the rule of version 0.1.0: with an answer that is too long to remember, all lower numbers are
+    /// forgotten, even those that were not applied. The entry carries the rule, so that all servers decide alike.
+    /// </summary>
+    internal bool ForgetsGaps { get; init; }
+}

@@ -24,6 +24,7 @@ internal static class AnnouncementMap
             LeaderAt = announcement.LeaderAt.ToString(),
             Rejection = announcement.Rejection,
             CommandLevel = (uint)announcement.CommandLevel,
+            NotAt = announcement.NotAt.ToString(),
         };
         WireText.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -62,6 +63,7 @@ internal static class AnnouncementMap
             LeaderAt = WireText.Address(announcement.LeaderAt),
             Rejection = announcement.Rejection,
             CommandLevel = (int)Math.Min(announcement.CommandLevel, int.MaxValue),
+            NotAt = WireText.Address(announcement.NotAt),
         };
     }
 

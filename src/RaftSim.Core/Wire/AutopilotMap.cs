@@ -43,16 +43,24 @@ internal static class AutopilotMap
             EnableCustomUpgrades = config.EnableCustomUpgrades,
         };
 
-    public static Proto.StatsRequest To(StatsRequest request) => new() { Round = request.Round };
+    public static Proto.StatsRequest To(StatsRequest request) =>
+        new() { Round = request.Round, Roster = request.Roster is { } part ? RosterMap.To(part) : null };
 
-    public static StatsRequest From(Proto.StatsRequest request) => new(request.Round);
+    public static StatsRequest From(Proto.StatsRequest request) =>
+        new(request.Round) { Roster = request.Roster is { } part ? RosterMap.From(part) : null };
 
-    public static Proto.StatsReply To(StatsReply reply) =>
-        new() { Round = reply.Round, Stats = To(reply.Stats), IsDiskFull = reply.IsDiskFull };
+    public static Proto.StatsReply To(StatsReply reply) => new()
+    {
+        Round = reply.Round,
+        Stats = To(reply.Stats),
+        IsDiskFull = reply.IsDiskFull,
+        RosterVersion = reply.RosterVersion,
+    };
 
     public static StatsReply From(Proto.StatsReply reply) => new(reply.Round, From(reply.Stats))
     {
         IsDiskFull = reply.IsDiskFull,
+        RosterVersion = reply.RosterVersion,
     };
 
     public static Proto.AutopilotState To(AutopilotState state)

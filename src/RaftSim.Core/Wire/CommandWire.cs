@@ -21,10 +21,23 @@ internal static class CommandWire
     private const int Restore = 9;
     private const int WriteRecords = 12;
 
-    public static ReadOnlyMemory<byte> Encode(ClusterCommand command)
+    public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
+        TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem)
+            ? bytes
+            : throw new ArgumentException(problem, nameof(command));
+
+    /// <summary>Encodes a command, unless its payload is too large. A command without a payload counts as a whole.</summary>
+    public static bool TryEncode(ClusterCommand command, out ReadOnlyMemory<byte> encoded, out string problem)
     {
-        (int field, IMessage? body, ReadOnlyMemory<byte> payload) = Body(command);
-        int bodyBytes = body?.CalculateSize() ?? payload.Length;
+        (int field, IMessage? body, ReadOnlyMemory<byte>? payload) = Body(command);
+        int bodyBytes = body?.CalculateSize() ?? payload!.Value.Length;
+        encoded = default;
+        problem = Limits.SizeProblem("command", payload?.Length ?? bodyBytes) ?? "";
+        if (problem.Length > 0)
+        {
+            return false;
+        }
+
         ulong time = unchecked((ulong)command.Time.UnixNanos);
         byte[] bytes = new byte[1
             + ProtoSize.Text(Origin, command.Id.Origin.Value)
@@ -40,7 +53,7 @@ internal static class CommandWire
         writer.Fixed(Time, time);
         if (body is null)
         {
-            writer.PresentBytes(field, payload.Span);
+            writer.PresentBytes(field, payload!.Value.Span);
         }
         else
         {
@@ -48,7 +61,8 @@ internal static class CommandWire
             body.WriteTo(writer.Rest);
         }
 
-        return bytes;
+        encoded = bytes;
+        return true;
     }
 
     /// <summary>Reads a command. Its payload may be a slice of <paramref name="bytes"/>.</summary>
@@ -106,35 +120,17 @@ internal static class CommandWire
         }
     }
 
-    private static void CheckLength(int bytes, string parameter)
+    // A payload is the part of a command that comes from the user's program.
+    private static (int Field, IMessage? Body, ReadOnlyMemory<byte>? Payload) Body(ClusterCommand command) => command switch
     {
-        if (bytes > Limits.CommandBytesMax)
-        {
-            throw new ArgumentException($"a command of {bytes} bytes", parameter);
-        }
-    }
+        UserCommand user => (User, null, user.Payload),
+        SessionCommand session => (Session, SessionMap.To(session), session.Payload),
+        RestoreCommand restore => (Restore, SnapshotMap.To(restore.Step, restore.Payload), restore.Payload),
+        WriteRecordsCommand write => (WriteRecords, RecordMap.To(write.Writes), NoPayload),
+        InitializeAutopilotCommand initialize => (InitializeAutopilot, AutopilotMap.To(initialize.Config), NoPayload),
+        SetAutopilotCommand set => (SetAutopilot, AutopilotMap.To(set.Config, set.Cas), NoPayload),
+        _ => throw new ArgumentException($"{command} is not in the schema", nameof(command)),
+    };
 
-    private static (int Field, IMessage? Body, ReadOnlyMemory<byte> Payload) Body(ClusterCommand command)
-    {
-        switch (command)
-        {
-            case UserCommand user:
-                CheckLength(user.Payload.Length, nameof(command));
-                return (User, null, user.Payload);
-            case SessionCommand session:
-                CheckLength(session.Payload.Length, nameof(command));
-                return (Session, SessionMap.To(session), default);
-            case WriteRecordsCommand write:
-                return (WriteRecords, RecordMap.To(write.Writes), default);
-            case RestoreCommand restore:
-                CheckLength(restore.Payload.Length, nameof(command));
-                return (Restore, SnapshotMap.To(restore.Step, restore.Payload), default);
-            case InitializeAutopilotCommand initialize:
-                return (InitializeAutopilot, AutopilotMap.To(initialize.Config), default);
-            case SetAutopilotCommand set:
-                return (SetAutopilot, AutopilotMap.To(set.Config, set.Cas), default);
-            default:
-                throw new ArgumentException($"{command} is not in the schema", nameof(command));
-        }
-    }
+    private static ReadOnlyMemory<byte>? NoPayload => null;
 }

@@ -6,14 +6,7 @@ namespace RaftSim.Wire;
 /// <summary>Converts the cluster's records to and from their generated classes.</summary>
 internal static class RecordMap
 {
-    public static Proto.WriteRecordsRequest To(IReadOnlyList<RecordWrite> writes)
-    {
-        Proto.WriteRecordsRequest result = new() { Writes = { writes.Select(To) } };
-        int bytes = result.CalculateSize();
-        return bytes <= Limits.CommandBytesMax
-            ? result
-            : throw new ArgumentException($"records of {bytes} bytes", nameof(writes));
-    }
+    public static Proto.WriteRecordsRequest To(IReadOnlyList<RecordWrite> writes) => new() { Writes = { writes.Select(To) } };
 
     public static IReadOnlyList<RecordWrite> From(Proto.WriteRecordsRequest request) =>
     [

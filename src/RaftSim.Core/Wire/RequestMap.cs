@@ -8,11 +8,24 @@ internal static class RequestMap
 {
     public static Proto.ForwardedRequest To(ForwardedRequest forwarded)
     {
-        Proto.ForwardedRequest result = Envelope(forwarded);
-        switch (forwarded.Request)
+        if (forwarded.Request.SizeProblem() is { } problem)
+        {
+            throw new ArgumentException(problem, nameof(forwarded));
+        }
+
+        return Fill(Envelope(forwarded), forwarded.Request)
+            ?? throw new ArgumentException($"{forwarded.Request} is not in the schema", nameof(forwarded));
+    }
+
+    /// <summary>Returns the size of a request on its way to the leader; 0 for one that never leaves its server.</summary>
+    public static int SizeOf(ServerRequest request) => Fill(new(), request)?.CalculateSize() ?? 0;
+
+    // Returns null for a request that is not in the schema.
+    private static Proto.ForwardedRequest? Fill(Proto.ForwardedRequest result, ServerRequest request)
+    {
+        switch (request)
         {
             case ProposeRequest { Session: { } session } propose:
-                CheckLength(propose.Payload.Length, nameof(forwarded));
                 result.ProposeInSession = new()
                 {
                     Payload = UnsafeByteOperations.UnsafeWrap(propose.Payload),
@@ -20,7 +33,6 @@ internal static class RequestMap
                 };
                 break;
             case ProposeRequest propose:
-                CheckLength(propose.Payload.Length, nameof(forwarded));
                 result.Propose = new() { Payload = UnsafeByteOperations.UnsafeWrap(propose.Payload) };
                 break;
             case GetRaftConfigurationRequest get:
@@ -63,15 +75,13 @@ internal static class RequestMap
                 result.SaveSnapshot = new() { Stale = save.Stale, Save = save.Save, Part = save.Part };
                 break;
             case RestoreSnapshotRequest restore:
-                CheckLength(restore.Payload.Length, nameof(forwarded));
                 result.Restore = SnapshotMap.To(restore.Step, restore.Payload);
                 break;
             case QueryRequest query:
-                CheckLength(query.Query.Length, nameof(forwarded));
                 result.Query = new() { Query = UnsafeByteOperations.UnsafeWrap(query.Query), Stale = query.Stale };
                 break;
             default:
-                throw new ArgumentException($"{forwarded.Request} is not in the schema", nameof(forwarded));
+                return null;
         }
 
         return result;
@@ -145,14 +155,6 @@ internal static class RequestMap
                 return new QueryRequest(Short(forwarded.Query.Query), forwarded.Query.Stale);
             default:
                 throw new WireFormatException("no request in it, or one of an unknown kind");
-        }
-    }
-
-    private static void CheckLength(int bytes, string parameter)
-    {
-        if (bytes > Limits.CommandBytesMax)
-        {
-            throw new ArgumentException($"a command or query of {bytes} bytes", parameter);
         }
     }
 

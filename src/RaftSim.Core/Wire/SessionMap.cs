@@ -24,6 +24,7 @@ internal static class SessionMap
         Lifetime = command.Use.Lifetime.Nanos,
         ClusterTime = command.Use.ClusterTime.Nanos,
         Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
+        KeepsGaps = command.Use is { Verb: SessionVerb.Propose, ForgetsGaps: false },
     };
 
     public static SessionUse From(Proto.SessionCommand command) => command.Verb is >= 1 and <= (uint)SessionVerb.Close
@@ -32,6 +33,9 @@ internal static class SessionMap
             command.Target is null ? default : From(command.Target),
             new(command.Lifetime),
             new(command.ClusterTime))
+        {
+            ForgetsGaps = command is { Verb: (uint)SessionVerb.Propose, KeepsGaps: false },
+        }
         : throw new WireFormatException($"verb {command.Verb} for a session");
 
     /// <summary>Encodes a session for a snapshot.</summary>
@@ -43,6 +47,7 @@ internal static class SessionMap
             Lifetime = session.Lifetime.Nanos,
             UsedAt = session.UsedAt.Nanos,
             OldestOpen = session.OldestOpen,
+            Forgotten = { session.Forgotten },
         };
         foreach ((ulong number, SessionAnswer answer) in session.Answers)
         {
@@ -71,7 +76,10 @@ internal static class SessionMap
                 session.Answers.ToImmutableSortedDictionary(
                     answer => answer.Number,
                     answer => new SessionAnswer(new(answer.Index), answer.Result.Memory)),
-                session.Answers.Sum(answer => (long)answer.Result.Length));
+                session.Answers.Sum(answer => (long)answer.Result.Length))
+            {
+                Forgotten = [.. session.Forgotten],
+            };
         }
         catch (Exception fault) when (fault is WireFormatException or ArgumentException)
         {

@@ -190,6 +190,13 @@ public sealed class RaftServerOptions
         set => _server = _server with { AnnounceInterval = value };
     }
 
+    /// <inheritdoc cref="ServerOptions.FormationDelay"/>
+    public Duration FormationDelay
+    {
+        get => _server.FormationDelay;
+        set => _server = _server with { FormationDelay = value };
+    }
+
     /// <inheritdoc cref="ServerOptions.FailureTimeout"/>
     public Duration FailureTimeout
     {

@@ -401,6 +401,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             host._metrics.Sent(envelope.Message, isQueued);
             return isQueued;
         }
+
+        public bool Reroute(ServerAddress address) => transport.Reroute(address);
     }
 
     private sealed class Severable(ServerHost host, IDisk disk) : IDisk

@@ -7,6 +7,7 @@ internal sealed class TcpPeer
 {
     private readonly TcpPeerLane[] _lanes;
     private readonly TcpTransport _owner;
+    private readonly TcpRoutes _routes;
 
     // Why the address could not be reached since the last connection, each reason once.
     private readonly SortedSet<string> _reasons = new(StringComparer.Ordinal);
@@ -15,7 +16,8 @@ internal sealed class TcpPeer
     {
         _owner = owner;
         Name = name;
-        Dialer = new(owner, new(address, owner.Options.Resolve));
+        _routes = new(address, owner.Options.Resolve);
+        Dialer = new(owner, _routes);
         _lanes = [.. Enum.GetValues<Lane>().Select(lane => new TcpPeerLane(owner, this, lane))];
     }
 
@@ -28,6 +30,19 @@ internal sealed class TcpPeer
     /// <summary>Queues a message; false when it will not be sent.</summary>
     public bool TrySend(in Envelope envelope) =>
         (int)envelope.Lane < _lanes.Length && _lanes[(int)envelope.Lane].TrySend(envelope);
+
+    /// <summary>Ends the connections and continues with the next address of the name; false if it has only one.</summary>
+    public bool Reroute()
+    {
+        // Without a connection, the report is about one that has already ended.
+        if (_routes.HasSeveral && Array.Exists(_lanes, static lane => lane.IsConnected))
+        {
+            _routes.PreferNext();
+            Array.ForEach(_lanes, static lane => lane.Disconnect("another address of the name is tried"));
+        }
+
+        return _routes.HasSeveral;
+    }
 
     /// <summary>Whether nothing has been sent for a while.</summary>
     public bool IsIdle(TimeSpan limit) => Array.TrueForAll(_lanes, lane => lane.IsIdle(limit));

@@ -64,6 +64,18 @@ internal sealed partial class TcpPeerLane
     /// <summary>The number of waiting bytes. It is read without the gate, so it may be slightly outdated.</summary>
     public int Bytes => Volatile.Read(ref _pending).Length;
 
+    /// <summary>Whether the lane has a connection. It is read without the gate, so it may be slightly outdated.</summary>
+    public bool IsConnected => Volatile.Read(ref _channel) is not null;
+
+    /// <summary>Ends the connection, if there is one. The next message makes a new one.</summary>
+    public void Disconnect(string reason)
+    {
+        if (Volatile.Read(ref _channel) is { } channel)
+        {
+            Break(channel, reason);
+        }
+    }
+
     /// <summary>Queues a message; false when it will not be sent. Never waits, never throws.</summary>
     public bool TrySend(in Envelope envelope)
     {

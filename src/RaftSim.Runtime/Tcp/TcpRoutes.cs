@@ -11,6 +11,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
 {
     private readonly Lock _gate = new();
     private Task<IPAddress[]>? _lookup;
+    private IPAddress[] _found = [];
     private IPAddress? _first;
 
     /// <summary>
@@ -33,6 +34,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         try
         {
             IPAddress[] found = [.. (await lookup.WaitAsync(cancellation).ConfigureAwait(false)).Distinct()];
+            Volatile.Write(ref _found, found);
             int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _first)));
             return found.Length > 0
                 ? [.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))]
@@ -54,4 +56,16 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     /// Makes this address the first one to try. The others follow in the resolver's order, which wraps around.
     /// </summary>
     public void Prefer(IPEndPoint endpoint) => Volatile.Write(ref _first, endpoint.Address);
+
+    /// <summary>Whether the name had several addresses at its last lookup.</summary>
+    public bool HasSeveral => Volatile.Read(ref _found).Length > 1;
+
+    /// <summary>Makes the address after the one that worked last the first one to try.</summary>
+    public void PreferNext()
+    {
+        if (Volatile.Read(ref _found) is { Length: > 0 } found)
+        {
+            Volatile.Write(ref _first, found[(Array.IndexOf(found, Volatile.Read(ref _first)) + 1) % found.Length]);
+        }
+    }
 }

@@ -121,6 +121,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     public bool TrySend(in Envelope envelope) =>
         !envelope.ToAddress.IsNone && PeerAt(envelope.ToAddress) is { } peer && peer.TrySend(envelope);
 
+    /// <inheritdoc/>
+    public bool Reroute(ServerAddress address) => _peers.TryGetValue(address, out TcpPeer? peer) && peer.Reroute();
+
     /// <summary>
     /// Closes everything. When this returns, no thread and no connection is left, and no message arrives any longer.
     /// Messages that were not sent are lost. A second call does nothing. Must not be called from a callback.

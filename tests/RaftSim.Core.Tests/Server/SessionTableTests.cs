@@ -1,6 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Server;
+using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Server;
 
@@ -121,6 +122,31 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Forgotten, Propose(20, 5, number: 3, oldest: 1)!.Value.Outcome);
         Assert.Equal(ApplyOutcome.Repeated, Propose(21, 5, number: 4, oldest: 1)!.Value.Outcome);
     }
+
+    // Goal: forgetting an answer closes its own number only, also after a snapshot. An entry of version 0.1.0 closes the lower
+    // ones, too, as it did when that version applied it.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_forgotten_answer_leaves_lower_numbers_open(bool isOfOlderVersion)
+    {
+        Open(5);
+        foreach (ulong number in (ulong[])[2, 3])
+        {
+            Assert.Null(Propose(5 + number, 5, number, oldest: 1));
+            _table.Remember(new(5 + number), new(new(5), number, 1), new byte[600_000], isOfOlderVersion);
+        }
+
+        _table.Restore([SessionMap.Decode(SessionMap.Encode(_table.Capture()[0]))]);
+        Assert.Equal(ApplyOutcome.Forgotten, Propose(9, 5, number: 2, oldest: 1)?.Outcome);
+        Assert.Equal(ApplyOutcome.Repeated, Propose(10, 5, number: 3, oldest: 1)?.Outcome);
+        Assert.Equal(isOfOlderVersion ? ApplyOutcome.Forgotten : null, Propose(11, 5, number: 1, oldest: 1)?.Outcome);
+    }
+
+    // Goal: a command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
+    [Fact]
+    public void An_entry_without_the_rule_forgets_gaps() =>
+        Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).ForgetsGaps);
 
     // Goal: the number of sessions is limited. No session is evicted for another, and there is room again once one has
     // expired.

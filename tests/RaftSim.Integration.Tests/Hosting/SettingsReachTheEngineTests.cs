@@ -73,7 +73,7 @@ public sealed class SettingsReachTheEngineTests : IDisposable
         int number => (number / 2) + 1,
         long number => (number / 2) + 1,
         ulong number => (number / 2) + 1,
-        Duration span => span / 2,
+        Duration span => (span / 2) + new Duration(1),
         string text => text + "x",
         ServerId => new ServerId("another"),
         ServerAddress => new ServerAddress("another:1"),

@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
@@ -15,7 +14,7 @@ public sealed class JoiningTests
     [InlineData(4)]
     public void A_newcomer_joins_through_any_member(ulong seed)
     {
-        Events events = new();
+        RaisedEvents events = new();
         SimWorld world = World(seed, events);
         world.AwaitLeader();
         world.Admit();
@@ -60,7 +59,7 @@ public sealed class JoiningTests
     [Fact]
     public void A_server_of_another_region_is_rejected_on_both_sides()
     {
-        Events events = new();
+        RaisedEvents events = new();
         SimWorld world = World(7, events, (options, _) => options with { Region = "eu" });
         world.AwaitLeader();
         world.Admit();
@@ -195,8 +194,63 @@ public sealed class JoiningTests
         Assert.Equal(4, world.Members());
     }
 
+    // Goal: a server that was just admitted has time to answer, so autopilot does not plan its removal.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_newcomer_is_not_treated_as_dead(ulong seed)
+    {
+        RaisedEvents events = new();
+        SimWorld world = World(seed, events);
+        world.RunFor(Duration.Seconds(10));
+
+        // Its first answer comes after the entry that admits it is committed.
+        Enumerable.Range(0, 3).ToList().ForEach(member => world.SlowLink(3, member, 20));
+        world.Admit();
+        world.Await(() => world.Standing(3) == Suffrage.Voter, "a vote for the newcomer");
+        Assert.DoesNotContain(events.All, seen => seen.Event.Code.Action == EventAction.RemoveFailed);
+    }
+
+    // Goal: no two running servers have one name, and both sides say so. The name is free when its owner has failed, and the
+    // owner is then the one that stays out.
+    [Fact]
+    public void A_name_is_given_to_one_running_server()
+    {
+        RaisedEvents events = new();
+        SimWorld world = World(11, events, (options, _) => options with { Name = "s1" });
+        int leader = world.AwaitLeader();
+        world.Admit();
+        world.RunFor(Duration.Seconds(30));
+        Assert.Null(world.Standing(3));
+        const string Taken = "s1 at s3:4647 is not let in: the name s1 belongs to the running server at s1:4647";
+        Assert.Contains(events.RefusalsOf(leader), text => text.Contains(Taken, StringComparison.Ordinal));
+        Assert.Contains(events.RefusalsOf(3), text => text.Contains(Taken, StringComparison.Ordinal));
+
+        world.Crash(1);
+        world.Await(() => world.Standing(3) is not null, "the newcomer is admitted");
+        Assert.Null(world.Standing(1));
+        world.Restart(1);
+        world.RunFor(Duration.Seconds(30));
+        Assert.Null(world.Standing(1));
+        Assert.Contains(events.RefusalsOf(1), text => text.Contains("belongs to the running server", StringComparison.Ordinal));
+    }
+
+    // Goal: a server that was started to join, and cannot, says why in one line.
+    [Fact]
+    public void A_join_without_success_says_why()
+    {
+        RaisedEvents events = new();
+        SimWorld world = World(12, events);
+        world.AwaitLeader();
+        world.Isolate(3);
+        world.Admit();
+        world.RunFor(Duration.Seconds(30));
+        Assert.Matches("^s3 has not joined a cluster yet: s[0-2]:4647 did not answer$", Assert.Single(events.RefusalsOf(3)));
+    }
+
     private static SimWorld World(
-        ulong seed, Events events, Func<ServerOptions, int, ServerOptions>? newcomer = null) => new(seed, 4, new SimOptions
+        ulong seed, RaisedEvents events, Func<ServerOptions, int, ServerOptions>? newcomer = null) => new(seed, 4, new SimOptions
         {
             Newcomers = 1,
             NewcomersJoin = true,
@@ -213,17 +267,5 @@ public sealed class JoiningTests
     {
         Assert.True(world.Status(world.Leader!.Value).Configuration.TryFind(world.Node(server).Id, out ConfiguredServer found));
         return found;
-    }
-
-    private sealed class Events : IChecker
-    {
-        public string Name => "events";
-
-        public List<(int Server, ServerEvent Event)> All { get; } = [];
-
-        public void Raised(int server, in ServerEvent raised) => All.Add((server, raised));
-
-        public int Count(EventAction action, EventPhase phase) =>
-            All.Count(seen => seen.Event.Code.Action == action && seen.Event.Code.Phase == phase);
     }
 }

@@ -1,0 +1,109 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Lists all servers for an operator. A server is alive if this one has heard it within the failure timeout, or if the leader
+/// says so.
+/// </summary>
+/// <param name="options">The settings of this server.</param>
+/// <param name="members">The servers that it has heard.</param>
+/// <param name="roster">What leaders have said.</param>
+/// <param name="names">The member names.</param>
+internal sealed class MemberView(ServerOptions options, MemberTable members, Roster roster, NodeNames names)
+{
+    /// <summary>The name of a server whose name is not known.</summary>
+    public const string Unknown = "(unknown)";
+
+    /// <summary>Returns the servers, ordered by id.</summary>
+    /// <param name="status">The state of this server's consensus.</param>
+    /// <param name="leadsSince">When this server last became the leader.</param>
+    /// <param name="startedWith">The last entry that its log had at the start.</param>
+    /// <param name="now">The time.</param>
+    public IReadOnlyList<AgentMember> List(RaftStatus status, MonoTime leadsSince, LogIndex startedWith, MonoTime now)
+    {
+        // A new leader, and a follower that has lost its leader, need some time to hear the others themselves.
+        bool leads = status.Role == RaftRole.Leader;
+        bool trustsLeader = (leads ? leadsSince : status.LeaderContact) is { } contact
+            && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
+        SortedDictionary<ServerId, Sighting> seen = [];
+        foreach ((AgentMember member, MonoTime at, _) in roster.All)
+        {
+            seen[member.Id] = new(member, trustsLeader && member.Status == NodeStatus.Alive, at);
+        }
+
+        foreach (Member member in members.All)
+        {
+            if (members.FindLatest(member.Id) == member && members.FindLatest(member.Address) == member)
+            {
+                seen[member.Id] = Merge(seen.GetValueOrDefault(member.Id), member, now);
+            }
+        }
+
+        foreach (ConfiguredServer server in status.Configuration.Servers)
+        {
+            // The entry that adds a server reaches a follower before the roster does.
+            bool isNew = !leads && trustsLeader && server.AddedAt > startedWith;
+            if (!seen.ContainsKey(server.Id))
+            {
+                seen[server.Id] = new(Describe(server.Id, server.Address, null), isNew, now);
+            }
+        }
+
+        seen[status.Self] = new(DescribeSelf(status.Self), IsAlive: true, now);
+        return WithoutReplaced([.. seen.Values.Select(one => one with
+        {
+            Member = one.Member with { Status = StatusOf(one, status.Configuration) },
+        })]);
+    }
+
+    // The newer description counts, unless it is one without an announcement.
+    private Sighting Merge(Sighting? told, Member heard, MonoTime now)
+    {
+        bool isOwnBetter = told is null
+            || (heard.Announcement is not null && (heard.AnnouncedAt >= told.At || told.Member.Version.Length == 0));
+        return new(
+            isOwnBetter ? Describe(heard.Id, heard.Address, heard.Announcement) : told!.Member,
+            told is { IsAlive: true } || IsRecent(heard.HeardAt, now),
+            told?.At > heard.HeardAt ? told.At : heard.HeardAt);
+    }
+
+    // A server that has left is listed until a later one has its address or its name.
+    private static AgentMember[] WithoutReplaced(Sighting[] all) =>
+    [
+        .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
+            .Select(static one => one.Member),
+    ];
+
+    private static bool Replaces(Sighting later, Sighting left) =>
+        (later.Member.Status != NodeStatus.Left || later.At > left.At)
+        && (later.Member.Address.IsSameAs(left.Member.Address)
+            || (left.Member.Node is not Unknown && string.Equals(later.Member.Node, left.Member.Node, StringComparison.Ordinal)));
+
+    private static NodeStatus StatusOf(Sighting server, Configuration configuration) => server.IsAlive
+        ? NodeStatus.Alive
+        : configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
+
+    private AgentMember Describe(ServerId id, ServerAddress address, Announcement? announcement) =>
+        new(id, announcement?.MemberName ?? (names.At(address) is { Length: > 0 } name ? name : Unknown), address, default)
+        {
+            Region = announcement?.Region ?? options.Region,
+            Version = announcement?.Version ?? "",
+            RaftProtocol = announcement?.RaftProtocol ?? 0,
+            Meta = announcement?.Meta ?? SortedTags.Empty,
+        };
+
+    private AgentMember DescribeSelf(ServerId self) => new(self, names.Own, options.Address, default)
+    {
+        Region = options.Region,
+        Version = options.Version,
+        RaftProtocol = AutopilotView.RaftProtocol,
+        Meta = options.Meta,
+    };
+
+    private bool IsRecent(MonoTime time, MonoTime now) => now - time <= options.FailureTimeout;
+
+    // What is known about a server, and when the last of it was learned.
+    private sealed record Sighting(AgentMember Member, bool IsAlive, MonoTime At);
+}

@@ -1,0 +1,111 @@
+using RaftSim.Autopilot;
+
+namespace RaftSim.Server;
+
+/// <summary>The entries of a leader's roster that have changed between two of its versions.</summary>
+/// <param name="Since">The version that the receiver must have; 0 for any.</param>
+/// <param name="Through">The version that it has afterwards.</param>
+/// <param name="Members">The entries.</param>
+internal sealed record RosterPart(ulong Since, ulong Through, IReadOnlyList<AgentMember> Members);
+
+/// <summary>
+/// What a leader knows about all servers. Followers do not hear from each other, so the leader sends them the changes of its
+/// roster with its requests for stats. A roster only informs operators: no decision about a vote depends on it.
+/// </summary>
+/// <param name="firstVersion">A random number, so that the versions of two leaders differ.</param>
+internal sealed class Roster(ulong firstVersion)
+{
+    // Keeps a message small. A larger roster takes several rounds.
+    private const int PartMembersMax = 64;
+    private const int EntriesMax = 2 * Limits.ConfigurationServersMax;
+
+    private readonly SortedDictionary<ServerId, Entry> _entries = [];
+
+    // On the leader: the versions that the followers have reported, and the range of those that it has made in this term.
+    private readonly Lookup<ServerId, ulong> _followers = new();
+    private ulong _termVersion = firstVersion;
+    private ulong _lastVersion = firstVersion;
+
+    /// <summary>On a follower: the version of the leader's roster that it has; 0 for none.</summary>
+    public ulong Version { get; private set; }
+
+    /// <summary>Since when the leader has sent no roster, because it runs an older release; otherwise never.</summary>
+    public MonoTime MissingSince { get; private set; } = MonoTime.Never;
+
+    /// <summary>All entries, ordered by id.</summary>
+    public IEnumerable<Entry> All => _entries.Values;
+
+    /// <summary>Returns the entry of a server; <see langword="null"/> if it has none.</summary>
+    public Entry? Find(ServerId id) => _entries.GetValueOrDefault(id);
+
+    /// <summary>Begins a term of leadership, in which every follower gets the whole roster.</summary>
+    public void BeginTerm()
+    {
+        _followers.Clear();
+        _termVersion = ++_lastVersion;
+        Version = 0;
+    }
+
+    /// <summary>On the leader: records what it knows now.</summary>
+    public void Update(IReadOnlyList<AgentMember> members, MonoTime now)
+    {
+        MissingSince = MonoTime.Never;
+        foreach (AgentMember member in members)
+        {
+            if (Find(member.Id) is not { } known || known.Version < _termVersion || !AreEqual(known.Member, member))
+            {
+                Put(new Entry(member, now, ++_lastVersion));
+            }
+        }
+    }
+
+    /// <summary>On the leader: returns the oldest changes that a follower does not have.</summary>
+    public RosterPart PartFor(ServerId follower)
+    {
+        ulong since = _followers.TryFind(follower, out ulong known) && known >= _termVersion && known <= _lastVersion ? known : 0;
+        Entry[] changed = since == _lastVersion
+            ? []
+            : [.. All.Where(entry => entry.Version > Math.Max(since, _termVersion)).OrderBy(static entry => entry.Version)
+                .Take(PartMembersMax)];
+        return new(since, changed.Length > 0 ? changed[^1].Version : since, [.. changed.Select(static entry => entry.Member)]);
+    }
+
+    /// <summary>On the leader: records the version that a follower has reported.</summary>
+    public void Acknowledge(ServerId follower, ulong version) => _followers[follower] = version;
+
+    /// <summary>
+    /// On a follower: takes a part from the leader, or its absence. A part that does not continue the follower's version is
+    /// skipped. The leader learns that from the reply.
+    /// </summary>
+    public void Take(RosterPart? part, MonoTime now)
+    {
+        MissingSince = part is null ? MonoTime.Min(MissingSince, now) : MonoTime.Never;
+        if (part is not null && (part.Since == 0 || part.Since == Version))
+        {
+            Version = part.Through;
+            foreach (AgentMember member in part.Members)
+            {
+                Put(new Entry(member, now, Version: 0));
+            }
+        }
+    }
+
+    private void Put(Entry entry)
+    {
+        _entries[entry.Member.Id] = entry;
+        if (_entries.Count > EntriesMax)
+        {
+            _entries.Remove(All.MinBy(static one => (one.Member.Status == NodeStatus.Alive, one.At))!.Member.Id);
+        }
+    }
+
+    private static bool AreEqual(AgentMember one, AgentMember other) =>
+        one with { Meta = other.Meta } == other && one.Meta.Count == other.Meta.Count && one.Meta.All(tag =>
+            other.Meta.TryGetValue(tag.Key, out string? value) && string.Equals(value, tag.Value, StringComparison.Ordinal));
+
+    /// <summary>What a leader has said about a server.</summary>
+    /// <param name="Member">The server.</param>
+    /// <param name="At">When this server learned it.</param>
+    /// <param name="Version">The version in which this server changed it as the leader; otherwise 0.</param>
+    internal sealed record Entry(AgentMember Member, MonoTime At, ulong Version);
+}

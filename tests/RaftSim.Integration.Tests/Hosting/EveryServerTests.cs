@@ -1,0 +1,125 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Asks every server of a real cluster for everything that it reports about the others.</summary>
+public sealed class EveryServerTests
+{
+    // More than the failure timeout, so that a report cannot rest on what a server heard at its start.
+    private static readonly TimeSpan _calm = TimeSpan.FromSeconds(1.5);
+
+    // Goal: leader and followers report the truth: in a healthy cluster, with a dead server, and after its return.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Every_server_reports_the_truth_about_the_others(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(4, folder.Path, engine: engine, configure: options =>
+            options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false });
+        await RequireTruthAsync(cluster);
+
+        LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await dead.KillAsync();
+        await RequireTruthAsync(cluster);
+
+        await dead.StartAsync();
+        await cluster.AddServerAsync();
+        await RequireTruthAsync(cluster);
+    }
+
+    // Waits until all reports have been true without interruption for the time of calm.
+    private static async Task RequireTruthAsync(LocalCluster cluster)
+    {
+        List<(LocalServer Server, ApiServer Api)> asked = [];
+        foreach (LocalServer server in cluster.Servers.Where(server => server.IsRunning))
+        {
+            asked.Add((server, await ApiServer.StartAsync(server, _ => { }, TimeProvider.System)));
+        }
+
+        Stopwatch trueFor = Stopwatch.StartNew();
+        string wrong = "";
+        try
+        {
+            await Quick.UntilAsync(cluster, async () =>
+            {
+                foreach ((LocalServer server, ApiServer api) in asked)
+                {
+                    if (await FindMistakeAsync(cluster, api) is { } mistake)
+                    {
+                        wrong = $"{server.Name}: {mistake}";
+                        trueFor.Restart();
+                    }
+                }
+
+                return trueFor.Elapsed > _calm ? wrong : null;
+            });
+        }
+        catch (OperationCanceledException)
+        {
+            Assert.Fail(wrong);
+        }
+        finally
+        {
+            await Task.WhenAll(asked.Select(one => one.Api.DisposeAsync().AsTask()));
+        }
+    }
+
+    private static async Task<string?> FindMistakeAsync(LocalCluster cluster, ApiServer api)
+    {
+        foreach ((string path, Func<JsonNode, IEnumerable<string>> read, Func<LocalServer, string?> truth) in Questions(cluster))
+        {
+            Reply reply = await api.SendAsync("GET", path);
+            string expected = Sorted(cluster.Servers.Select(truth).OfType<string>());
+            string actual = reply.Status is 200 or 429 ? Sorted(read(JsonNode.Parse(reply.Text)!)) : reply.Text;
+            if (!string.Equals(expected, actual, StringComparison.Ordinal))
+            {
+                return $"{path} says [{actual}], not [{expected}]";
+            }
+        }
+
+        return null;
+    }
+
+    // Each question has a path, the lines of its answer, and the true line for a server; null for no line.
+    private static IEnumerable<(string, Func<JsonNode, IEnumerable<string>>, Func<LocalServer, string?>)> Questions(
+        LocalCluster cluster)
+    {
+        LocalServer? leader = cluster.Leader;
+        string version = new RaftServerOptions().Version;
+        yield return ("/v1/agent/members",
+            body => Each(
+                body["Members"], one => $"{one["Name"]} {one["Addr"]}:{one["Port"]} {one["Status"]} {one["Tags"]!["build"]}"),
+            server => $"{server.Name}.global {server.Address} {StatusOf(server)} {version}");
+        yield return ("/v1/agent/servers", Texts, server => server.IsRunning ? $"{server.Address}" : null);
+        yield return ("/v1/operator/autopilot/health",
+            body => Each(body["Servers"], one => $"{one["Name"]} {one["SerfStatus"]} {one["Healthy"]} {one["Leader"]}"),
+            server => $"{server.Name}.global {StatusOf(server)} {Json(server.IsRunning)} {Json(server == leader)}");
+        yield return ("/ui/state",
+            body => Each(body["Now"]?["Servers"], one => $"{one["Name"]} {one["Answers"]} {one["Healthy"]} {one["Votes"]}"),
+            server => $"{server.Name} {Json(server.IsRunning)} {Json(server.IsRunning)} true");
+        foreach (string query in (string[])["", "?stale"])
+        {
+            yield return ("/v1/status/peers" + query, Texts, server => $"{server.Address}");
+            yield return ("/v1/status/leader" + query,
+                body => [$"{body}"],
+                server => server == leader ? $"{server.Address}" : null);
+            yield return ("/v1/operator/raft/configuration" + query,
+                body => Each(body["Servers"], one => $"{one["Node"]} {one["Leader"]} {one["Voter"]} {one["RaftProtocol"]}"),
+                server => $"{server.Name}.global {Json(server == leader)} true 3");
+        }
+    }
+
+    private static string StatusOf(LocalServer server) => server.IsRunning ? "alive" : "failed";
+
+    private static string Json(bool value) => value ? "true" : "false";
+
+    private static string Sorted(IEnumerable<string> lines) => string.Join(", ", lines.Order(StringComparer.Ordinal));
+
+    private static IEnumerable<string> Texts(JsonNode list) => Each(list, one => $"{one}");
+
+    private static IEnumerable<string> Each(JsonNode? list, Func<JsonNode, string> line) =>
+        list?.AsArray().Select(one => line(one!)) ?? [];
+}

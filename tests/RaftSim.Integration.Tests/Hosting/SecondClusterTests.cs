@@ -1,0 +1,64 @@
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>The server that formed a cluster returns with an empty disk and its first options.</summary>
+public sealed class SecondClusterTests
+{
+    // Goal: a server that listens before it forms a cluster hears that it had one, and joins that.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_founder_that_listens_first_joins_its_cluster_again(string engine)
+    {
+        await using HandMadeServers servers = new(engine);
+        await LoseFounderAsync(servers);
+        ServerHost back = await servers.StartAsync("s1", "s1:1", options => options.FormationDelay = Duration.Seconds(600));
+        await servers.ReportAsync(back, "asks to join");
+        await servers.VotersAsync(back, 3);
+    }
+
+    // Goal: if the server has formed a second cluster, both sides say so, and it gives out no first token meanwhile.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_second_cluster_is_reported_and_gives_out_no_token(string engine)
+    {
+        await using HandMadeServers servers = new(engine);
+        ServerHost leader = await LoseFounderAsync(servers);
+        ServerHost back = await servers.StartAsync("s1", "s1:1");
+        Assert.Contains("--join", await servers.ReportAsync(back, "second cluster"), StringComparison.Ordinal);
+        Assert.Contains("--join", await servers.ReportAsync(leader, "second cluster"), StringComparison.Ordinal);
+
+        await using ApiServer api = await ApiServer.StartAsync(back, options => options.Access.Enabled = true);
+        Reply refused = await api.SendAsync("POST", "/v1/acl/bootstrap");
+        Assert.NotEqual(200, refused.Status);
+        Assert.Contains("second cluster", refused.Text, StringComparison.Ordinal);
+
+        // The first cluster gives its server up, so the address is free.
+        await leader.RequestAsync(new RemoveServerRequest(null, "s1:1"));
+        await servers.UntilAsync(async () => (await api.SendAsync("POST", "/v1/acl/bootstrap")).Status == 200);
+    }
+
+    // Returns the leader of the two that remain.
+    private static async Task<ServerHost> LoseFounderAsync(HandMadeServers servers)
+    {
+        ServerHost founder = await servers.StartAsync(
+            "s1", "s1:1", options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false });
+        ServerHost[] others =
+        [
+            await servers.StartAsync("s2", "s2:1", options => options.Join.Add(new("s1:1"))),
+            await servers.StartAsync("s3", "s3:1", options => options.Join.Add(new("s1:1"))),
+        ];
+        await Task.WhenAll(others.Select(other => servers.VotersAsync(other, 3)));
+        await servers.UntilAsync(() => Task.FromResult(Array.TrueForAll(
+            others, other => other.Status.Configuration.VoterCount == 3 && other.Status.Commit >= founder.Status.LastIndex)));
+        await founder.DisposeAsync();
+        ServerHost? leader = null;
+        await servers.UntilAsync(() => Task.FromResult(
+            (leader = Array.Find(others, other => other.Status.Role == RaftRole.Leader)) is not null));
+        await servers.ReportAsync(leader!, "counts as failed");
+        return leader!;
+    }
+}

@@ -1,0 +1,111 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>What every server reports about the others, compared with the simulated world.</summary>
+public sealed class MemberViewTests
+{
+    // More than the failure timeout and a round of stats.
+    private static readonly Duration _calm = Duration.Seconds(9);
+
+    // Goal: every server reports the truth in a healthy cluster, with a dead server, after its removal and after its return.
+    [Theory]
+    [InlineData(1, 3, false)]
+    [InlineData(2, 5, false)]
+    [InlineData(3, 3, true)]
+    [InlineData(4, 5, true)]
+    public void Every_server_reports_the_truth(ulong seed, int servers, bool killsLeader)
+    {
+        SimWorld world = new(seed, servers);
+        int leader = world.AwaitLeader();
+        RequireAfterCalm(world);
+        int dead = killsLeader ? leader : world.Next(leader);
+        world.Crash(dead);
+        RequireAfterCalm(world);
+        world.Await(() => world.Standing(dead) is null, "the removal");
+        RequireAfterCalm(world);
+
+        // A server that starts again has never heard of the removed one.
+        int other = world.Next(world.AwaitLeader()) == dead ? world.Next(dead) : world.Next(world.AwaitLeader());
+        world.Crash(other);
+        world.Restart(other);
+        RequireAfterCalm(world);
+        world.Restart(dead);
+        RequireAfterCalm(world);
+    }
+
+    // Goal: a running server is never reported as failed, at no moment of a change of leader or of its loss.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_running_server_is_alive_at_every_moment(int failures)
+    {
+        SimWorld world = new(seed: 5, servers: 5);
+        int dead = world.AwaitLeader();
+        world.RunFor(_calm);
+        for (int i = 0; i < failures; i++, dead = world.Next(dead))
+        {
+            world.Crash(dead);
+        }
+
+        for (int step = 0; step < 100; step++)
+        {
+            world.RunFor(Duration.Milliseconds(100));
+            Assert.All(Running(world), asked => Assert.All(Running(world), other => Assert.Contains(
+                Members(world, asked), member => member.Id == world.Node(other).Id && member.Status == NodeStatus.Alive)));
+        }
+
+        RequireAfterCalm(world);
+    }
+
+    // Goal: servers that have never exchanged a message know each other.
+    [Fact]
+    public void Servers_that_joined_know_each_other()
+    {
+        SimWorld world = new(seed: 6, servers: 6, new SimOptions { Newcomers = 3, NewcomersJoin = true });
+        world.AwaitLeader();
+        for (int i = 3; i < world.ServerCount; i++)
+        {
+            world.Admit();
+            world.Await(() => world.Standing(i) is not null, "the admission");
+        }
+
+        RequireAfterCalm(world);
+    }
+
+    // Goal: a server that is cut off does not keep the leader's word forever.
+    [Fact]
+    public void A_server_that_is_cut_off_reports_the_others_as_failed()
+    {
+        SimWorld world = new(seed: 7);
+        int alone = world.Next(world.AwaitLeader());
+        world.RunFor(_calm);
+        world.Isolate(alone);
+        world.RunFor(_calm);
+        Assert.Equal(2, Members(world, alone).Count(member => member.Status == NodeStatus.Failed));
+    }
+
+    private static void RequireAfterCalm(SimWorld world)
+    {
+        world.RunFor(_calm);
+        string[] truth = [.. Enumerable.Range(0, world.ServerCount)
+            .Select(server => $"s{server}.global {world.AddressOf(server)} {StatusOf(world, server)} 3")
+            .Order(StringComparer.Ordinal)];
+        Assert.All(Running(world), asked => Assert.Equal(truth, Members(world, asked)
+            .Select(member => $"{member.Node} {member.Address} {member.Status} {member.RaftProtocol}")
+            .Order(StringComparer.Ordinal)));
+    }
+
+    private static NodeStatus StatusOf(SimWorld world, int server) => server switch
+    {
+        _ when world.IsUp(server) => NodeStatus.Alive,
+        _ when world.Leader is not null && world.Standing(server) is null => NodeStatus.Left,
+        _ => NodeStatus.Failed,
+    };
+
+    private static IEnumerable<int> Running(SimWorld world) => Enumerable.Range(0, world.ServerCount).Where(world.IsUp);
+
+    private static IReadOnlyList<AgentMember> Members(SimWorld world, int server) =>
+        world.Ask<AgentReply>(server, new GetAgentRequest()).Members;
+}
