@@ -26,9 +26,10 @@ public static class CommandLine
     {
         ArgumentNullException.ThrowIfNull(args);
         ArgumentNullException.ThrowIfNull(terminal);
+        terminal = PlainText.Guard(terminal);
         RootCommand root = CreateRoot(terminal);
         ParseResult parsed = root.Parse(new OneDash(root).Normalize(args));
-        if (parsed.Errors.Count > 0 && parsed.Action is not Suggestions)
+        if (Mistakes.AreIn(parsed) && parsed.Action is not Suggestions)
         {
             return Fail(terminal, Mistakes.Explain(parsed));
         }
@@ -46,8 +47,7 @@ public static class CommandLine
         }
         catch (UsageException e) when (e.IsWhole)
         {
-            terminal.Error.WriteLine(e.Message);
-            return 1;
+            return Fail(terminal, e.Message, prefix: "");
         }
         catch (Exception e) when (e is UsageException or ServerFailedException or DataFolderException
             or IOException or UnauthorizedAccessException)
@@ -85,9 +85,16 @@ public static class CommandLine
         return root;
     }
 
-    private static int Fail(Terminal terminal, string line)
+    /// <summary>Returns an error as one plain line. A long one loses its middle, because the rule is at its end.</summary>
+    internal static string LineOf(string error)
     {
-        terminal.Error.WriteLine($"error: {line.ReplaceLineEndings(" ")}");
+        string line = PlainText.Cell(Secrets.Hide(error).ReplaceLineEndings(" "));
+        return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
+    }
+
+    private static int Fail(Terminal terminal, string error, string prefix = "error: ")
+    {
+        terminal.Error.WriteLine(prefix + LineOf(error));
         return 1;
     }
 }

@@ -29,6 +29,19 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         return Pair(certificate, key);
     }
 
+    /// <summary>Reads an authority from the files that two options name.</summary>
+    public static CertificateAuthority Open(GivenValue certificate, GivenValue key, string folder)
+    {
+        X509Certificate2Collection all = PemOptions.Certificates(certificate, folder);
+        bool maySign = all[0].Extensions.OfType<X509BasicConstraintsExtension>().Any(static one => one.CertificateAuthority)
+            && all[0].Extensions.OfType<X509KeyUsageExtension>()
+                .All(static one => one.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign));
+        return maySign
+            ? new(PemOptions.KeyFor(all, certificate, key, folder))
+            : throw new UsageException(
+                $"{certificate.Source} {certificate.Value}: must be an authority; {all[0].Subject} may not sign");
+    }
+
     /// <summary>Creates a certificate that is signed by this authority, and that ends with it at the latest.</summary>
     /// <param name="role">The first part of its name: <c>server</c>, <c>client</c> or <c>cli</c>.</param>
     /// <param name="region">The second part.</param>
@@ -57,15 +70,30 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(
-            [new Oid(TlsFiles.ServerAuthentication), new Oid(TlsFiles.ClientAuthentication)], critical: false));
-        request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, false));
+            [new Oid(TlsChain.ServerAuthentication), new Oid(TlsChain.ClientAuthentication)], critical: false));
+        if (certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } identifier)
+        {
+            request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(identifier));
+        }
+
         DateTimeOffset wanted = now.AddDays(days);
         DateTimeOffset last = new(certificate.NotAfter);
         DateTimeOffset from = now - _tolerance;
         DateTimeOffset first = new(certificate.NotBefore);
+        if (last <= now || first >= wanted)
+        {
+            throw new UsageException(
+                $"the authority {certificate.Subject} is valid only from {TlsChain.Text(first)} to {TlsChain.Text(last)}");
+        }
+
+        // The authority's key may be of another kind than the new one.
+        using RSA? rsa = certificate.GetRSAPrivateKey();
+        using ECDsa? ecdsa = certificate.GetECDsaPrivateKey();
         using X509Certificate2 issued = request.Create(
-            certificate,
+            certificate.SubjectName,
+            rsa is null
+                ? X509SignatureGenerator.CreateForECDsa(ecdsa!)
+                : X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1),
             from > first ? from : first,
             wanted < last ? wanted : last,
             RandomNumberGenerator.GetBytes(SerialBytes));

@@ -1,5 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-
 namespace RaftSim.Cli.Certificates;
 
 /// <summary>
@@ -46,5 +44,6 @@ internal sealed record CertificateFiles(string Folder, string Name)
     }
 
     /// <summary>Reads the files of an authority.</summary>
-    public CertificateAuthority OpenAuthority() => new(X509Certificate2.CreateFromPemFile(Certificate, Key));
+    public CertificateAuthority OpenAuthority() =>
+        CertificateAuthority.Open(new("--tls", Certificate), new("--tls", Key), Folder);
 }

@@ -74,7 +74,7 @@ internal static class AutopilotConfigCommands
             return 0;
         }
 
-        JsonNode config = await client.AskJsonAsync(HttpMethod.Get, Path, null, Failure, cancellation);
+        JsonObject config = await client.AskObjectAsync(HttpMethod.Get, Path, Failure, cancellation);
         foreach (Field field in _fields)
         {
             terminal.Out.WriteLine($"{field.Name} = {config[field.Name]}");
@@ -91,8 +91,8 @@ internal static class AutopilotConfigCommands
                 .Select(field => (field, field.Read(parsed.GetValue(field.Option)!))),
         ];
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonNode config = await client.AskJsonAsync(
-            HttpMethod.Get, Path, null, "Error querying Autopilot configuration: ", cancellation);
+        JsonObject config = await client.AskObjectAsync(
+            HttpMethod.Get, Path, "Error querying Autopilot configuration: ", cancellation);
         foreach ((Field field, JsonNode value) in changes)
         {
             config[field.Name] = value;
@@ -101,7 +101,7 @@ internal static class AutopilotConfigCommands
         JsonNode isDone = await client.AskJsonAsync(
             HttpMethod.Put, $"{Path}?cas={config["ModifyIndex"]}", config.ToJsonString(),
             "Error setting Autopilot configuration: ", cancellation);
-        if (!isDone.GetValue<bool>())
+        if (isDone.ToJsonString() is not "true")
         {
             throw UsageException.Whole("Configuration could not be atomically updated, please try again");
         }

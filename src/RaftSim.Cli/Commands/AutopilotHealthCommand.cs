@@ -57,8 +57,8 @@ internal static class AutopilotHealthCommand
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonObject health = (await client.AskJsonAsync(
-            HttpMethod.Get, "/v1/operator/autopilot/health", null, "Error querying Autopilot health: ", cancellation)).AsObject();
+        JsonObject health = await client.AskObjectAsync(
+            HttpMethod.Get, "/v1/operator/autopilot/health", "Error querying Autopilot health: ", cancellation, "Servers");
         if (parsed.GetValue(_json))
         {
             IEnumerable<KeyValuePair<string, JsonNode?>> ordered = _order.Where(health.ContainsKey)
@@ -67,10 +67,11 @@ internal static class AutopilotHealthCommand
             return 0;
         }
 
+        IEnumerable<string> voters = (health["Voters"] as JsonArray ?? []).Select(static id => PlainText.Cell($"{id}"));
         terminal.Out.WriteLine($"Healthy: {health["Healthy"]}");
         terminal.Out.WriteLine($"FailureTolerance: {health["FailureTolerance"]}");
-        terminal.Out.WriteLine($"Leader: {health["Leader"]}");
-        terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', health["Voters"]!.AsArray().Select(static id => $"{id}"))}");
+        terminal.Out.WriteLine(PlainText.Cell($"Leader: {health["Leader"]}"));
+        terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', voters)}");
         terminal.Out.WriteLine("Servers: ");
         TextTable.Print(ApiOptions.Show(parsed, terminal), _columns,
             [.. health["Servers"]!.AsArray().Select(server => _columns.Select(name => Cell(server!, name)).ToArray())]);

@@ -50,7 +50,7 @@ internal static class JoinAndLeaveCommands
         string query = string.Join('&', parsed.GetValue(_addresses)!.Select(static address =>
             "address=" + Uri.EscapeDataString(address)));
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonNode reply = await client.AskJsonAsync(HttpMethod.Put, "/v1/agent/join?" + query, null, Failure, cancellation);
+        JsonObject reply = await client.AskObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
         string error = $"{reply["error"]}";
         if (error.Length > 0)
         {

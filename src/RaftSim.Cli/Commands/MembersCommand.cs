@@ -37,13 +37,14 @@ internal static class MembersCommand
     {
         const string Failure = "Error querying servers: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool showsHint = ApiOptions.Switch(terminal, "NOMAD_CLI_SHOW_HINTS");
         if (parsed.GetValue(_json))
         {
             terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, "/v1/agent/members", null, Failure, cancellation));
             return 0;
         }
 
-        JsonNode reply = await client.AskJsonAsync(HttpMethod.Get, "/v1/agent/members", null, Failure, cancellation);
+        JsonObject reply = await client.AskObjectAsync(HttpMethod.Get, "/v1/agent/members", Failure, cancellation, "Members");
         string leader = "";
         UsageException? unknown = null;
         try
@@ -63,6 +64,11 @@ internal static class MembersCommand
         ];
         TextTable.Print(
             ApiOptions.Show(parsed, terminal), isVerbose ? [.. _titles, "Protocol", "Tags"] : _titles, rows);
+        if (showsHint)
+        {
+            terminal.Error.WriteLine($"==> View and manage the servers in the Web UI: {client.Address}/ui/");
+        }
+
         return unknown is null
             ? 0
             : throw UsageException.Whole($"Error determining leaders: {unknown.Message}");
@@ -70,7 +76,7 @@ internal static class MembersCommand
 
     private static string[] RowOf(JsonNode member, string leader, bool isVerbose)
     {
-        JsonObject tags = member["Tags"]!.AsObject();
+        JsonObject tags = member["Tags"] as JsonObject ?? [];
         string host = $"{member["Addr"]}";
         string address = (host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host) + $":{tags["port"]}";
         string[] row =

@@ -1,52 +1,52 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands;
 
 /// <summary>Sends requests to a server by HTTP. Every failure is a <see cref="UsageException"/> that names the address.</summary>
 internal sealed class OperatorClient : IDisposable
 {
-    /// <summary>
-    /// The environment variable with the address, which counts if no option names one. Nomad's own command uses the
-    /// same variable.
-    /// </summary>
-    public const string Variable = "NOMAD_ADDR";
-
-    /// <summary>The address if neither an option nor the variable names one.</summary>
-    public const string DefaultAddress = "http://127.0.0.1:4646";
-
     private readonly HttpClient _client;
-    private readonly string? _region;
+    private readonly string _advice;
+    private readonly List<string> _parameters = [];
+    private readonly List<string> _secrets = [];
 
-    private OperatorClient(string address, string? region, SslClientAuthenticationOptions certificates)
+    /// <summary>Creates a client.</summary>
+    /// <param name="address">The address of the server.</param>
+    /// <param name="option">The option with which the user can choose another server.</param>
+    /// <param name="certificates">The settings for an address with https.</param>
+    public OperatorClient(string address, string option, SslClientAuthenticationOptions certificates)
     {
         Address = address;
-        _region = region;
+        _advice = $"; to ask another server, use {option}";
 
         // A loopback address means another machine to a proxy, so requests to it do not use one.
-        SocketsHttpHandler handler = new() { UseProxy = !new Uri(address).IsLoopback, SslOptions = certificates };
+        SocketsHttpHandler handler = new()
+        {
+            UseProxy = !new Uri(address).IsLoopback,
+            SslOptions = certificates,
+            ConnectCallback = (context, cancellation) => ConnectAsync(context, certificates, cancellation),
+        };
         _client = new HttpClient(handler) { Timeout = TimeSpan.FromMinutes(1) };
     }
 
     /// <summary>The address of the server: scheme, host and port, possibly with a path, without a slash at the end.</summary>
     public string Address { get; }
 
-    /// <summary>Creates a client with the address of the option, else of the environment, else the default.</summary>
-    public static OperatorClient Of(
-        string? option, Terminal terminal, string? region, SslClientAuthenticationOptions certificates)
+    /// <summary>Sends a parameter with every request, unless its value is <see langword="null"/>.</summary>
+    public void AddParameter(string name, string? value)
     {
-        if (option is not null)
+        if (value is not null)
         {
-            return Of("--address", option, region, certificates);
+            _parameters.Add($"{name}={Uri.EscapeDataString(value)}");
         }
-
-        return terminal.Variable(Variable) is { } variable
-            ? Of(Variable, variable, region, certificates)
-            : new(DefaultAddress, region, certificates);
     }
 
     /// <summary>Sends credentials with every request: a token, and a name and password as USER:PASSWORD.</summary>
@@ -60,27 +60,17 @@ internal sealed class OperatorClient : IDisposable
             }
 
             _client.DefaultRequestHeaders.Add("X-Nomad-Token", token);
+            _secrets.Add(token.Trim());
         }
 
         if (login is not null)
         {
             string whole = login.Contains(':', StringComparison.Ordinal) ? login : login + ":";
-            _client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
-                "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(whole)));
+            string encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(whole));
+            _client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", encoded);
+            _secrets.AddRange([encoded, whole.Split(':', 2)[1]]);
         }
     }
-
-    /// <summary>Creates a client for an address. If the address is invalid, the error names its source.</summary>
-    public static OperatorClient Of(
-        string source, string address, string? region, SslClientAuthenticationOptions certificates) =>
-        Uri.TryCreate(address, UriKind.Absolute, out Uri? uri)
-            && uri is { Scheme: "http" or "https", Query: "", Fragment: "" }
-            ? new(address.TrimEnd('/'), region, certificates)
-            : throw new UsageException($"{source} \"{address}\": must be a URL such as {DefaultAddress}");
-
-    // The outer text of a failed handshake only says that there is an inner one.
-    private static string ReasonOf(HttpRequestException failure) => failure.InnerException is { } cause
-        && !failure.Message.Contains(cause.Message, StringComparison.Ordinal) ? cause.Message : failure.Message;
 
     /// <summary>Returns the body of a response with status 200.</summary>
     public async Task<string> GetAsync(string path, CancellationToken cancellation)
@@ -91,16 +81,12 @@ internal sealed class OperatorClient : IDisposable
             string body = await reply.Content.ReadAsStringAsync(cancellation);
             return reply.StatusCode == HttpStatusCode.OK
                 ? body
-                : throw new UsageException(
-                    $"{Address}{path} answers {(int)reply.StatusCode}: {(body.Length > 0 ? body : reply.ReasonPhrase)}");
+                : throw new UsageException($"{Address}{path} answers {(int)reply.StatusCode}: "
+                    + $"{(body.Length > 0 ? Quote(body) : reply.ReasonPhrase)}{AdviceFor(reply, body)}");
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (WhyNoAnswer(e, cancellation) is { } reason)
         {
-            throw new UsageException($"{Address} cannot be reached: {ReasonOf(e)}", e);
-        }
-        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
-        {
-            throw new UsageException($"{Address} did not answer within {_client.Timeout.TotalSeconds} seconds", e);
+            throw new UsageException(reason, e);
         }
     }
 
@@ -165,15 +151,12 @@ internal sealed class OperatorClient : IDisposable
             }
 
             string answer = await reply.Content.ReadAsStringAsync(cancellation);
-            throw UsageException.Whole($"{failure}Unexpected response code: {(int)reply.StatusCode} ({answer.Trim()})");
+            throw UsageException.Whole(
+                $"{failure}Unexpected response code: {(int)reply.StatusCode} ({Quote(answer)}){AdviceFor(reply, answer)}");
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (WhyNoAnswer(e, cancellation) is { } reason)
         {
-            throw UsageException.Whole($"{failure}{Address} cannot be reached: {ReasonOf(e)}");
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            throw UsageException.Whole($"{failure}{Address} did not answer within {_client.Timeout.TotalSeconds} seconds");
+            throw UsageException.Whole(failure + reason);
         }
     }
 
@@ -184,22 +167,88 @@ internal sealed class OperatorClient : IDisposable
         string answer = await AskAsync(method, path, body, failure, cancellation);
         try
         {
-            return JsonNode.Parse(answer) ?? throw new JsonException("it is null");
+            return JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false })
+                ?? throw new JsonException("it is null");
         }
         catch (JsonException e)
         {
-            throw UsageException.Whole($"{failure}{Address} gives another answer than servers of this program: {e.Message}");
+            throw OtherAnswer(failure, e.Message);
         }
+    }
+
+    /// <summary>Does the same for a body that must be an object, in which some properties must be lists of objects.</summary>
+    public async Task<JsonObject> AskObjectAsync(
+        HttpMethod method, string path, string failure, CancellationToken cancellation, params string[] lists)
+    {
+        JsonObject answer = await AskJsonAsync(method, path, null, failure, cancellation) as JsonObject
+            ?? throw OtherAnswer(failure, "it is no object");
+        string? wrong = Array.Find(
+            lists, name => answer[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
+        return wrong is null ? answer : throw OtherAnswer(failure, $"it has no list of {wrong}");
     }
 
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
-    private Uri Locate(string path)
+    // The handler would send the host of the address as the server's name, whatever the settings say. It leaves a connection
+    // that has TLS as it is. A connection to a proxy gets none here.
+    private static async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context, SslClientAuthenticationOptions certificates, CancellationToken cancellation)
     {
-        string region = string.IsNullOrEmpty(_region)
-            ? ""
-            : (path.Contains('?', StringComparison.Ordinal) ? "&" : "?") + "region=" + Uri.EscapeDataString(_region);
-        return new Uri(Address + path + region);
+        Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellation);
+            NetworkStream plain = new(socket, ownsSocket: true);
+            Uri target = context.InitialRequestMessage.RequestUri!;
+            if (target.Scheme is not "https" || context.InitialRequestMessage.Method == HttpMethod.Connect
+                || context.DnsEndPoint.Port != target.Port)
+            {
+                return plain;
+            }
+
+            SslStream tls = new(plain);
+            await tls.AuthenticateAsClientAsync(certificates, cancellation);
+            return tls;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
+
+    private UsageException OtherAnswer(string failure, string reason) =>
+        UsageException.Whole($"{failure}{Address} gives another answer than servers of this program: {reason}");
+
+    private string? WhyNoAnswer(Exception failure, CancellationToken cancellation) => failure switch
+    {
+        OperationCanceledException when !cancellation.IsCancellationRequested =>
+            $"{Address} did not answer within {_client.Timeout.TotalSeconds} seconds{_advice}",
+        HttpRequestException { InnerException: AuthenticationException cause } =>
+            $"{Address} cannot be reached: TLS failed: {cause.GetBaseException().Message}",
+
+        // With TLS 1.3, a server checks the client after the client has completed the handshake.
+        HttpRequestException { InnerException: IOException cause }
+            when Address.StartsWith("https", StringComparison.OrdinalIgnoreCase) =>
+            $"{Address} has closed the connection ({cause.GetBaseException().Message.TrimEnd('.')}); "
+                + $"it may require a -client-cert from its authority{_advice}",
+        HttpRequestException => $"{Address} cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{_advice}",
+        _ => null,
+    };
+
+    // A proxy, or a stopped server of `raftsim cluster`, answers only that there is no answer.
+    private string AdviceFor(HttpResponseMessage reply, string body) =>
+        reply.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout
+            || body.EndsWith(" is not running", StringComparison.Ordinal)
+            ? _advice
+            : "";
+
+    // An error page may repeat the request's headers. A very short secret would also match parts of words.
+    private string Quote(string body) => _secrets.Where(static secret => secret.Length > Secrets.Mask.Length)
+        .Aggregate(body.Trim(), static (text, secret) => text.Replace(secret, Secrets.Mask, StringComparison.Ordinal));
+
+    private Uri Locate(string path) => new(_parameters.Count == 0
+        ? Address + path
+        : $"{Address}{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{string.Join('&', _parameters)}");
 }

@@ -31,7 +31,7 @@ internal static class OperatorCommand
             + "Example:\n"
             + "  raftsim operator autopilot explain") { _json });
         command.SetAction((parsed, cancellation) => ExplainAsync(
-            ApiOptions.Connect(parsed, terminal), parsed.GetValue(_json), terminal, cancellation));
+            ApiOptions.Connect(parsed, terminal), parsed.GetValue(_json), ApiOptions.Show(parsed, terminal), cancellation));
         return command;
     }
 

@@ -41,14 +41,14 @@ internal static class RaftPeerCommands
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         string path = "/v1/operator/raft/configuration" + (parsed.GetValue(_stale) ? "?stale" : "");
-        JsonNode reply = await client.AskJsonAsync(
-            HttpMethod.Get, path, null, "Failed to retrieve raft configuration: ", cancellation);
+        JsonObject reply = await client.AskObjectAsync(
+            HttpMethod.Get, path, "Failed to retrieve raft configuration: ", cancellation, "Servers");
         string[][] rows =
         [
-            .. (reply["Servers"] as JsonArray ?? []).Select(server => (string[])
+            .. reply["Servers"]!.AsArray().Select(server => (string[])
                 [
                     $"{server!["Node"]}", $"{server["ID"]}", $"{server["Address"]}",
-                    server["Leader"]!.GetValue<bool>() ? "leader" : "follower", $"{server["Voter"]}", $"{server["RaftProtocol"]}",
+                    $"{server["Leader"]}" is "true" ? "leader" : "follower", $"{server["Voter"]}", $"{server["RaftProtocol"]}",
                 ])
                 .OrderBy(static row => row[0], StringComparer.Ordinal),
         ];

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using RaftSim.Cli.Certificates;
 
 namespace RaftSim.Cli.Commands;
@@ -137,8 +136,7 @@ internal static class TlsCommand
     {
         string ca = parsed.GetValue(_ca) ?? CertificateFiles.Authority + ".pem";
         string key = parsed.GetValue(_key) ?? CertificateFiles.Authority + "-key.pem";
-        return OptionFile.Use(_ca.Name, ca, terminal.Folder, path => new CertificateAuthority(
-            X509Certificate2.CreateFromPemFile(path, Path.GetFullPath(key, terminal.Folder))));
+        return CertificateAuthority.Open(new(_ca.Name, ca), new(_key.Name, key), terminal.Folder);
     }
 
     private static void Tell(Terminal terminal, CertificateFiles files)

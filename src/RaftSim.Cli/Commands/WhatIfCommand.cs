@@ -123,7 +123,7 @@ internal static class WhatIfCommand
         }
 
         using TimelinePage? page = TimelinePage.Open(parsed.GetValue(_html), terminal);
-        WhatIfAnswer stories = new(WhatIfRuns.Run(scenario, first, count, terminal));
+        WhatIfAnswer stories = new(WhatIfRuns.Run(scenario, first, count, ApiOptions.Show(parsed, terminal)));
         WhatIfReport report = new(question.Title, stories, seed => Replay(parsed, seed));
         if (parsed.GetValue(_json))
         {
@@ -131,7 +131,7 @@ internal static class WhatIfCommand
         }
         else
         {
-            report.Print(ApiOptions.Show(parsed, terminal));
+            report.Print(ApiOptions.ShowInColour(parsed, terminal));
         }
 
         if (page is not null)
@@ -252,7 +252,7 @@ internal static class WhatIfCommand
         return (first, (int)(last - first) + 1);
     }
 
-    // The same command line for one seed.
+    // The same command line for one seed, without secrets.
     private static string Replay(ParseResult parsed, ulong seed)
     {
         string[] left = [_seed.Name, _seeds.Name, _html.Name, _save.Name, _json.Name];
@@ -262,7 +262,9 @@ internal static class WhatIfCommand
         {
             if (!left.Contains(tokens[i], StringComparer.Ordinal))
             {
-                words.Add(ThisProgram.Quote(tokens[i]));
+                string? option = i > 0 ? tokens[i - 1] : null;
+                string word = option is "--from" ? ApiAddress.Masked(tokens[i]) : tokens[i];
+                words.Add(ThisProgram.Quote(option is ApiOptions.TokenOption ? Output.Secrets.Mask : word));
             }
             else if (!string.Equals(tokens[i], _json.Name, StringComparison.Ordinal))
             {

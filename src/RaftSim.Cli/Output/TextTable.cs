@@ -13,7 +13,7 @@ internal static class TextTable
             Table table = new Table().Border(TableBorder.Rounded).AddColumns(titles);
             foreach (string[] row in rows)
             {
-                table.AddRow([.. row.Select(Markup.Escape)]);
+                table.AddRow([.. row.Select(PlainText.Cell).Select(Markup.Escape)]);
             }
 
             display.Write(table);

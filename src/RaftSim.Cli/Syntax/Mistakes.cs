@@ -1,18 +1,23 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Fastenshtein;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Syntax;
 
 /// <summary>Explains in one line what is wrong with a command line, and what the user may have meant.</summary>
 internal static class Mistakes
 {
+    /// <summary>Whether a command line has a mistake.</summary>
+    public static bool AreIn(ParseResult parsed) => parsed.Errors.Count > 0 || UnknownIn(parsed) is not null;
+
     /// <summary>Returns the explanation, without a full stop.</summary>
     public static string Explain(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
         string help = $"{PathOf(command)} --help shows what there is";
-        if (parsed.UnmatchedTokens is not [string unknown, ..])
+        if (UnknownIn(parsed) is not { } unknown)
         {
             return parsed.Errors[0].SymbolResult is OptionResult { Tokens.Count: 0 } option
                 ? $"{option.Option.Name}: needs a value; {help}"
@@ -25,7 +30,10 @@ internal static class Mistakes
         }
 
         string? meant = Nearest(unknown, command);
-        return $"\"{unknown}\": no such command or option; " + (meant is null ? help : $"did you mean \"{meant}\"?");
+        string name = unknown.Split('=')[0];
+        bool hasToken = name.Length < unknown.Length && Nearest(name, [ApiOptions.TokenOption]) is not null;
+        string shown = hasToken ? $"{name}={Secrets.Mask}" : unknown;
+        return $"\"{shown}\": no such command or option; " + (meant is null ? help : $"did you mean \"{meant}\"?");
     }
 
     /// <summary>Returns a command as users type it.</summary>
@@ -44,6 +52,16 @@ internal static class Mistakes
             .OrderBy(static name => name.Distance).ThenBy(static name => name.Name, StringComparer.Ordinal)
             .Select(static name => name.Name)
             .FirstOrDefault();
+    }
+
+    // The parser passes an unknown option on as a name or a file, if the command takes any. After -- it is one.
+    private static string? UnknownIn(ParseResult parsed)
+    {
+        IEnumerable<Token> arguments =
+            parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static one => one.Tokens);
+        return parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash).Intersect(arguments)
+            .Select(static token => token.Value).FirstOrDefault(static word => word is ['-', _, ..])
+            ?? (parsed.Errors.Count > 0 && parsed.UnmatchedTokens is [string first, ..] ? first : null);
     }
 
     private static string? Nearest(string typed, Command command)

@@ -14,7 +14,7 @@ internal sealed class OneDash
     public IReadOnlyList<string> Normalize(IReadOnlyList<string> args)
     {
         string[] options = [.. args.TakeWhile(static arg => arg is not "--")];
-        return [.. options.Select(Normalize), .. args.Skip(options.Length)];
+        return [.. options.Select(Normalize).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }
 
     /// <summary>Does the same for a line that the user has typed.</summary>
@@ -22,6 +22,9 @@ internal sealed class OneDash
 
     private string Normalize(string arg) =>
         arg.StartsWith('-') && _options.Contains("-" + arg.Split('=', ':')[0]) ? "-" + arg : arg;
+
+    // The parser would take the next argument as the value of -token=$UNSET.
+    private string[] WithEmptyValue(string arg) => arg.EndsWith('=') && _options.Contains(arg[..^1]) ? [arg[..^1], ""] : [arg];
 
     private void Learn(Command command)
     {

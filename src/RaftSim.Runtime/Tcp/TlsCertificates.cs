@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -15,7 +13,8 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed partial class TlsCertificates : IDisposable
 {
-    private const SslProtocols Versions = SslProtocols.Tls12 | SslProtocols.Tls13;
+    /// <summary>The versions of TLS that servers speak.</summary>
+    internal const SslProtocols Versions = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _warningTime = TimeSpan.FromDays(30);
@@ -29,7 +28,7 @@ public sealed partial class TlsCertificates : IDisposable
 
     // New files that are not valid yet, and from when they are.
     private (string Content, DateTimeOffset From) _early = ("", default);
-    private volatile InUse _inUse;
+    private volatile TlsFiles _inUse;
     private DateTimeOffset _warnedAt = DateTimeOffset.MinValue;
 
     private TlsCertificates(TlsOptions options, string region, TlsFiles files, ILogger logger, TimeProvider time)
@@ -39,9 +38,9 @@ public sealed partial class TlsCertificates : IDisposable
         _logger = logger;
         _time = time;
         _latest = _known = TlsFiles.ContentOf(options);
-        _inUse = new(files);
+        _inUse = files;
         Warn();
-        _timer = time.CreateTimer(_ => Check(), null, _checkInterval, _checkInterval);
+        _timer = time.CreateTimer(_ => Watch(), null, _checkInterval, _checkInterval);
     }
 
     /// <summary>The settings, which must not change.</summary>
@@ -53,7 +52,7 @@ public sealed partial class TlsCertificates : IDisposable
     /// <summary>
     /// When the certificate expires, or one that it depends on, such as that of its authority.
     /// </summary>
-    public DateTimeOffset ExpiresAt => _inUse.Files.Validity.To;
+    public DateTimeOffset ExpiresAt => _inUse.Chain.Shortest.To;
 
     /// <summary>The time until <see cref="ExpiresAt"/>; negative after it.</summary>
     internal TimeSpan TimeLeft => ExpiresAt - _time.GetUtcNow();
@@ -71,7 +70,7 @@ public sealed partial class TlsCertificates : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         TlsFiles files = TlsFiles.Read(options, region);
-        if (files.Certificate is null || files.Problems.Count > 0)
+        if (files.Context is null || files.Problems.Count > 0)
         {
             throw new ArgumentException(
                 files.Problems.FirstOrDefault($"{nameof(options.CertFile)} \"\": must be given"), nameof(options));
@@ -83,6 +82,15 @@ public sealed partial class TlsCertificates : IDisposable
 
     /// <summary>Ends the watch. Open connections continue.</summary>
     public void Dispose() => _timer.Dispose();
+
+    /// <summary>Reads the files at once. Returns whether they are in use now; otherwise the log says why not.</summary>
+    internal bool Reload()
+    {
+        lock (_checking)
+        {
+            return Load(TlsFiles.ContentOf(Options), _time.GetUtcNow());
+        }
+    }
 
     /// <summary>Returns the settings of a connection that another server has made.</summary>
     /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
@@ -98,102 +106,61 @@ public sealed partial class TlsCertificates : IDisposable
     /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
     internal SslClientAuthenticationOptions OfDialer(Action<string> refused)
     {
-        InUse inUse = _inUse;
+        TlsFiles inUse = _inUse;
         return new()
         {
             TargetHost = RequiredName ?? "",
             EnabledSslProtocols = Versions,
             ClientCertificateContext = inUse.Context,
-            CertificateChainPolicy = inUse.Files.NewPolicy(),
+            CertificateChainPolicy = TlsTrust.NewPolicy(),
             AllowTlsResume = false,
             AllowRenegotiation = false,
-            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                Accepts(certificate, chain, errors, RequiredName, refused),
+            RemoteCertificateValidationCallback = Check(inUse, TlsChain.ServerAuthentication, RequiredName, refused),
         };
     }
 
     private string? RequiredName => Options.VerifyServerHostname ? TlsFiles.ServerName(Region) : null;
 
-    private SslServerAuthenticationOptions OfServer(InUse inUse, bool isMutual, string? name, Action<string> refused) => new()
+    private SslServerAuthenticationOptions OfServer(TlsFiles inUse, bool isMutual, string? name, Action<string> refused) => new()
     {
         EnabledSslProtocols = Versions,
         ServerCertificateContext = inUse.Context,
         ClientCertificateRequired = isMutual,
-        CertificateChainPolicy = isMutual ? inUse.Files.NewPolicy() : null,
+        CertificateChainPolicy = isMutual ? TlsTrust.NewPolicy() : null,
 
         // A resumed session would not check the certificate again.
         AllowTlsResume = !isMutual,
         AllowRenegotiation = false,
-        RemoteCertificateValidationCallback = isMutual
-            ? (_, certificate, chain, errors) => Accepts(certificate, chain, errors, name, refused)
-            : null,
+        RemoteCertificateValidationCallback = isMutual ? Check(inUse, TlsChain.ClientAuthentication, name, refused) : null,
     };
 
-    private bool Accepts(
-        X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? name, Action<string> refused)
-    {
-        string? reason = (certificate, chain) switch
+    private RemoteCertificateValidationCallback Check(TlsFiles inUse, string use, string? name, Action<string> refused) =>
+        (_, certificate, chain, _) =>
         {
-            (X509Certificate2, { }) when errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) => WhyInvalid(chain),
-            (X509Certificate2 given, _) => WhyOther(given, name),
-            _ => "it has no certificate",
+            // The platform puts the other certificates that were sent into the extra store.
+            string? reason = certificate is X509Certificate2 given && chain is not null
+                ? inUse.Trust.WhyNot(given, chain.ChainPolicy.ExtraStore, use, _time.GetUtcNow())
+                    ?? (name is null ? null : TlsTrust.WhyOther(given, name))
+                : "it has no certificate";
+            if (reason is not null)
+            {
+                refused(reason);
+            }
+
+            return reason is null;
         };
-        if (reason is not null)
-        {
-            refused(reason);
-        }
 
-        return reason is null;
-    }
-
-    private static string? WhyOther(X509Certificate2 certificate, string? name) =>
-        name is null || certificate.MatchesHostname(name, allowCommonName: false)
-            ? null
-            : $"its certificate is for {NamesOf(certificate)}, not for {name}";
-
-    private static string NamesOf(X509Certificate2 certificate)
-    {
-        string[] names = [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-            .SelectMany(static names => names.EnumerateDnsNames())];
-        return names.Length > 0 ? string.Join(", ", names) : certificate.Subject;
-    }
-
-    private string WhyInvalid(X509Chain chain)
-    {
-        DateTimeOffset now = _time.GetUtcNow();
-        X509ChainElement? outdated = chain.ChainElements.FirstOrDefault(static element =>
-            element.ChainElementStatus.Any(static status => status.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)));
-        if (outdated is { Certificate: { } one })
-        {
-            TlsValidity validity = TlsValidity.Of(one);
-            string whose = outdated == chain.ChainElements[0] ? "its certificate" : $"its authority {one.Subject}";
-            return validity.To < now
-                ? $"{whose} expired at {Text(validity.To)}"
-                : $"{whose} is valid only from {Text(validity.From)}";
-        }
-
-        return chain.ChainStatus.Any(static status => status.Status.HasFlag(X509ChainStatusFlags.NotValidForUsage))
-            ? "its certificate does not allow this use"
-            : $"its certificate is not signed by an authority in {Options.CaFile}";
-    }
-
-    private static string Text(DateTimeOffset time) =>
-        time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+    private static string Text(DateTimeOffset time) => TlsChain.Text(time);
 
     // Called by the timer, which can begin again before the last call has ended.
-    private void Check()
+    private void Watch()
     {
         if (_checking.TryEnter())
         {
             try
             {
-                Reload();
+                ReloadIfChanged();
                 Warn();
-            }
-            catch (Exception fault) when (fault is CryptographicException or ArgumentException)
-            {
-                // The files have a form that only the platform rejects.
-                Log.Kept(_logger, fault.Message);
             }
             finally
             {
@@ -202,7 +169,7 @@ public sealed partial class TlsCertificates : IDisposable
         }
     }
 
-    private void Reload()
+    private void ReloadIfChanged()
     {
         string content = TlsFiles.ContentOf(Options);
 
@@ -211,39 +178,44 @@ public sealed partial class TlsCertificates : IDisposable
         _latest = content;
         DateTimeOffset now = _time.GetUtcNow();
         bool isEarly = now < _early.From && string.Equals(content, _early.Content, StringComparison.Ordinal);
-        if (!isSettled || isEarly || string.Equals(content, _known, StringComparison.Ordinal))
+        if (isSettled && !isEarly && !string.Equals(content, _known, StringComparison.Ordinal))
         {
-            return;
+            _ = Load(content, now);
         }
+    }
 
+    private bool Load(string content, DateTimeOffset now)
+    {
         TlsFiles files = TlsFiles.Read(Options, Region);
-        if (files.Problems.Count == 0 && files.ValidFrom > now)
+        if (files.Problems.Count == 0 && files.Chain.ValidFrom > now)
         {
-            _early = (content, files.ValidFrom);
-            Log.Kept(_logger, $"the new one is valid only from {Text(files.ValidFrom)}");
-            return;
+            _early = (content, files.Chain.ValidFrom);
+            Log.Kept(_logger, $"the new one is valid only from {Text(files.Chain.ValidFrom)}");
+            return false;
         }
 
         _known = content;
-        bool isOutdated = files.Validity.To < now && TimeLeft > TimeSpan.Zero;
         string? problem = files.Problems.Count > 0 ? files.Problems[0] : null;
-        problem ??= isOutdated ? $"the new one expired at {Text(files.Validity.To)}" : null;
+        problem ??= files.Chain.Shortest.To < now && TimeLeft > TimeSpan.Zero
+            ? $"the new one expired at {Text(files.Chain.Shortest.To)}"
+            : null;
         if (problem is not null)
         {
             Log.Kept(_logger, problem);
-            return;
+            return false;
         }
 
-        _inUse = new(files);
+        _inUse = files;
         _warnedAt = DateTimeOffset.MinValue;
         Log.Loaded(_logger, Options.CertFile, Text(ExpiresAt));
+        return true;
     }
 
     // Warns once a day, and on the last day and afterwards once an hour. The first warning comes 30 days before, or in the
     // last quarter of a shorter life.
     private void Warn()
     {
-        TlsValidity validity = _inUse.Files.Validity;
+        TlsLink validity = _inUse.Chain.Shortest;
         DateTimeOffset now = _time.GetUtcNow();
         TimeSpan left = validity.To - now;
         TimeSpan quarter = (validity.To - validity.From) / 4;
@@ -262,15 +234,6 @@ public sealed partial class TlsCertificates : IDisposable
         {
             Log.Expired(_logger, Options.CertFile, validity.Subject, Text(validity.To));
         }
-    }
-
-    // The platform caches what it derives from a certificate in the context, so each certificate has one.
-    private sealed class InUse(TlsFiles files)
-    {
-        public TlsFiles Files { get; } = files;
-
-        public SslStreamCertificateContext Context { get; } =
-            SslStreamCertificateContext.Create(files.Certificate!, files.Intermediates, offline: true);
     }
 
     private static partial class Log

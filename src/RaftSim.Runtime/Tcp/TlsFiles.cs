@@ -1,50 +1,27 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace RaftSim.Runtime;
 
-/// <summary>When a certificate is valid.</summary>
-/// <param name="Subject">The subject of the certificate.</param>
-/// <param name="From">The beginning.</param>
-/// <param name="To">The end.</param>
-internal sealed record TlsValidity(string Subject, DateTimeOffset From, DateTimeOffset To)
-{
-    /// <summary>Returns the validity of a certificate.</summary>
-    public static TlsValidity Of(X509Certificate2 certificate) =>
-        new(certificate.Subject, new(certificate.NotBefore), new(certificate.NotAfter));
-}
-
 /// <summary>The content of the files that <see cref="TlsOptions"/> names, after they were checked.</summary>
 internal sealed class TlsFiles
 {
-    /// <summary>The extended key usage of a certificate for servers.</summary>
-    public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
-
-    /// <summary>The extended key usage of a certificate for clients.</summary>
-    public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
-
     private readonly SettingProblems _problems;
-    private readonly X509Certificate2Collection _certificates = [];
 
     private TlsFiles(TlsOptions options) => _problems = options.Check();
 
     /// <summary>The problems of the files, one line each. If there are any, the content is not complete.</summary>
     public IReadOnlyList<string> Problems => _problems.Lines;
 
-    /// <summary>The certificate with its key.</summary>
-    public X509Certificate2? Certificate { get; private set; }
-
-    /// <summary>The certificates between that one and the authorities.</summary>
-    public X509Certificate2Collection Intermediates => [.. _certificates.Skip(1)];
+    /// <summary>The certificate with its key and the intermediate certificates, as connections use them.</summary>
+    public SslStreamCertificateContext? Context { get; private set; }
 
     /// <summary>The authorities.</summary>
-    public X509Certificate2Collection Authorities { get; } = [];
+    public TlsTrust Trust { get; private set; } = new([], "");
 
-    /// <summary>The validity that ends first, among the certificate and all that it depends on.</summary>
-    public TlsValidity Validity { get; private set; } = new("", default, DateTimeOffset.MaxValue);
-
-    /// <summary>From when the certificate and all its authorities are valid.</summary>
-    public DateTimeOffset ValidFrom { get; private set; }
+    /// <summary>The certificate and all that it depends on.</summary>
+    public TlsChain Chain { get; private set; } = new([]);
 
     /// <summary>Reads and checks the files.</summary>
     /// <param name="options">Names the files.</param>
@@ -54,12 +31,7 @@ internal sealed class TlsFiles
         TlsFiles files = new(options);
         if (files.Problems.Count == 0 && options.IsOn)
         {
-            files.ReadAll(options);
-        }
-
-        if (files is { Problems.Count: 0, Certificate: { } certificate })
-        {
-            files.CheckUse(options, region, certificate);
+            files.ReadAll(options, region);
         }
 
         return files;
@@ -73,125 +45,85 @@ internal sealed class TlsFiles
     {
         TlsFiles files = new(options);
         return string.Join('\0', ((string[])[options.CaFile, options.CertFile, options.KeyFile])
-            .Select(file => file.Length > 0 ? files.ReadText("", file) : ""));
+            .Select(file => file.Length > 0 ? files.Use("", file, File.ReadAllText) : ""));
     }
 
-    /// <summary>How certificates that these authorities have signed are checked.</summary>
-    public X509ChainPolicy NewPolicy()
+    private void ReadAll(TlsOptions options, string region)
     {
-        X509ChainPolicy policy = new()
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-
-            // A stranger's certificate can name any address for its issuer.
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(Authorities);
-        return policy;
-    }
-
-    private void ReadAll(TlsOptions options)
-    {
-        string certificates = ReadCertificates(nameof(options.CertFile), options.CertFile, _certificates);
+        X509Certificate2Collection? all =
+            Use(nameof(options.CertFile), options.CertFile, static path => new TlsPemFile(path).Certificates());
         if (options.CaFile.Length > 0)
         {
-            _ = ReadCertificates(nameof(options.CaFile), options.CaFile, Authorities);
+            Trust = Use(nameof(options.CaFile), options.CaFile, static path =>
+                new TlsTrust(new TlsPemFile(path).Certificates(), path)) ?? Trust;
         }
 
-        string key = ReadText(nameof(options.KeyFile), options.KeyFile);
+        X509Certificate2? certificate = all is null
+            ? null
+            : Use(nameof(options.KeyFile), options.KeyFile, path => new TlsPemFile(path).KeyFor(all, options.CertFile));
         if (Problems.Count > 0)
         {
             return;
         }
 
-        bool isEncrypted = key.Contains("BEGIN ENCRYPTED", StringComparison.Ordinal)
-            || key.Contains("4,ENCRYPTED", StringComparison.Ordinal);
-        _problems.Check(!isEncrypted, nameof(options.KeyFile), options.KeyFile,
-            "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password");
-        _problems.Check(isEncrypted || key.Contains("PRIVATE KEY-----", StringComparison.Ordinal),
-            nameof(options.KeyFile), options.KeyFile, "must contain a private key in PEM form");
-        if (Problems.Count > 0)
+        X509Certificate2Collection others = [.. all!.Skip(1)];
+        Context = Use(nameof(options.CertFile), options.CertFile, _ =>
         {
-            return;
-        }
-
-        try
-        {
-            Certificate = Usable(X509Certificate2.CreateFromPem(certificates, key));
-        }
-        catch (Exception e) when (e is CryptographicException or ArgumentException)
-        {
-            _problems.Check(false, nameof(options.KeyFile), options.KeyFile,
-                $"must be the key of the first certificate in {options.CertFile}");
-        }
+            SslStreamCertificateContext context = SslStreamCertificateContext.Create(certificate!, others, offline: true);
+            CheckChain(options, region, context, others);
+            return TlsTrial.WhyUnusable(context) is { } reason
+                ? throw new CryptographicException($"must have a key and a signature that this system's TLS accepts: {reason}")
+                : context;
+        });
     }
 
-    private string ReadText(string name, string path)
+    // Turns an error into a problem of a setting.
+    private T? Use<T>(string name, string path, Func<string, T> use)
+        where T : class
     {
         try
         {
-            // Skips a byte-order mark, which editors on Windows write.
-            return File.ReadAllText(path);
+            return use(path);
+        }
+        catch (CryptographicException e)
+        {
+            _problems.Check(false, name, path, e.Message);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             _problems.Check(false, name, path, $"must be a file that can be read: {e.Message}");
-            return "";
         }
+
+        return null;
     }
 
-    private string ReadCertificates(string name, string path, X509Certificate2Collection certificates)
+    // The checks that other servers make, except for the time: the log warns of certificates that expire, and a server must be
+    // able to start with them, to answer at least.
+    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext own, X509Certificate2Collection others)
     {
-        int problems = Problems.Count;
-        string text = ReadText(name, path);
-        string why = "";
-        try
-        {
-            certificates.ImportFromPem(text);
-        }
-        catch (CryptographicException e)
-        {
-            certificates.Clear();
-            why = $": {e.Message}";
-        }
-
-        _problems.Check(
-            certificates.Count > 0 || Problems.Count > problems, name, path, $"must contain a certificate in PEM form{why}");
-        return text;
-    }
-
-    // Windows uses only keys that it has stored.
-    private static X509Certificate2 Usable(X509Certificate2 certificate) => OperatingSystem.IsWindows()
-        ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null)
-        : certificate;
-
-    private void CheckUse(TlsOptions options, string region, X509Certificate2 certificate)
-    {
-        using X509Chain chain = new() { ChainPolicy = NewPolicy() };
-        chain.ChainPolicy.ExtraStore.AddRange(Intermediates);
-
-        // The log warns of certificates that expire. A server must be able to start with them, to answer at least.
-        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        bool isSigned = chain.Build(certificate);
-        TlsValidity[] all = [.. chain.ChainElements.Select(static element => element.Certificate).Append(certificate)
-            .Select(static one => TlsValidity.Of(one))];
-        Validity = all.MinBy(static one => one.To)!;
-        ValidFrom = all.Max(static one => one.From);
+        X509Certificate2 certificate = own.TargetCertificate;
+        TlsChain? signed = Trust.ChainsOf(certificate, others)
+            .OrderBy(static chain => (chain.WhyBroken() ?? WhyNotForBoth(chain)) is not null)
+            .ThenByDescending(static chain => chain.Shortest.To)
+            .FirstOrDefault();
+        Chain = signed ?? new([.. own.IntermediateCertificates.Prepend(certificate).Select(static one => TlsLink.Of(one))]);
         if (!options.Rpc)
         {
             return;
         }
 
-        _problems.Check(isSigned, nameof(options.CertFile), options.CertFile,
-            $"must be signed by an authority in {options.CaFile}, and contain all certificates between");
         string name = ServerName(region);
-        _problems.Check(!options.VerifyServerHostname || certificate.MatchesHostname(name, allowCommonName: false),
-            nameof(options.CertFile), options.CertFile, $"must be a certificate for {name}");
-        string[] uses = [.. certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
-            .SelectMany(static uses => uses.EnhancedKeyUsages.Cast<Oid>()).Select(static use => use.Value ?? "")];
-        _problems.Check(uses.Length == 0 || (uses.Contains(ServerAuthentication) && uses.Contains(ClientAuthentication)),
-            nameof(options.CertFile), options.CertFile,
-            "must be for server and client authentication, because servers connect to each other");
+        Require($"must be signed by an authority in {options.CaFile}, and contain all certificates between", signed is not null);
+        Refuse("must be accepted by other servers", Chain.WhyBroken());
+        Require($"must be a certificate for {name}",
+            !options.VerifyServerHostname || TlsTrust.WhyOther(certificate, name) is null);
+        Refuse("must be for server and client authentication, because servers connect to each other", WhyNotForBoth(Chain));
+
+        void Refuse(string rule, string? objection) => Require($"{rule}: {objection}", objection is null);
+
+        void Require(string rule, bool isKept) => _problems.Check(isKept, nameof(options.CertFile), options.CertFile, rule);
     }
+
+    private static string? WhyNotForBoth(TlsChain chain) =>
+        chain.WhyNotFor(TlsChain.ServerAuthentication) ?? chain.WhyNotFor(TlsChain.ClientAuthentication);
 }

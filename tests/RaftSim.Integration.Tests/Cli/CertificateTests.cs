@@ -41,14 +41,14 @@ public sealed class CertificateTests : IDisposable
         Assert.Equal("CN=client\n", output);
 
         Assert.Contains(
-            " cannot be reached: The remote certificate is invalid",
+            " cannot be reached: TLS failed: its certificate is not signed by an authority in client.pem",
             await InProcess.FailAsync(_folder.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
     }
 
     // Goal: an unusable file is named together with its option.
     [Theory]
     [InlineData("-ca-cert=none.pem", "error: --ca-cert none.pem: ")]
-    [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: it holds no certificate")]
+    [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: must contain a certificate in PEM form")]
     [InlineData("-client-cert=empty.pem", "error: --client-cert empty.pem: ")]
     [InlineData("-client-key=empty.pem", "error: --client-key: needs --client-cert")]
     public async Task An_unusable_file_is_named(string option, string line)

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -23,6 +24,10 @@ public sealed class ReleaseTests : IDisposable
 
         Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n$", output);
     }
+
+    // Goal: servers report the version of their package, by which autopilot recognizes an upgrade.
+    [Fact]
+    public void Servers_report_the_version_of_the_package() => Assert.Equal(_version, new RaftServerOptions().Version);
 
     // Goal: the program starts on a machine that has only a newer .NET.
     [Fact]
@@ -47,6 +52,7 @@ public sealed class ReleaseTests : IDisposable
             new Dictionary<string, string>(StringComparer.Ordinal),
             "simulate", "--seed", "1", "--duration", "1s");
 
-        Assert.StartsWith("replay: raftsim simulate --seed 1 ", await copy.Out.WaitForAsync("replay: "), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "replay: raftsim simulate --seed 1 ", await copy.Out.WaitForAsync("replay: "), StringComparison.Ordinal);
     }
 }

@@ -22,12 +22,19 @@ internal sealed class TestAuthority : IDisposable
     /// <summary>Creates an authority.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="issuer">The authority that has signed this one; <see langword="null"/> if it signs itself.</param>
-    public TestAuthority(string name = "test authority", TestAuthority? issuer = null)
+    /// <param name="use">The only extended key usage that it allows; <see langword="null"/> for all.</param>
+    /// <param name="isExpired">Whether it has expired, which needs an issuer.</param>
+    public TestAuthority(string name = "test authority", TestAuthority? issuer = null, string? use = null, bool isExpired = false)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        if (use is not null)
+        {
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(use)], critical: false));
+        }
+
         if (issuer is null)
         {
             _certificate = request.CreateSelfSigned(_now.AddYears(-1), _now.AddYears(10));
@@ -35,7 +42,8 @@ internal sealed class TestAuthority : IDisposable
         else
         {
             using X509Certificate2 signed = request.Create(
-                issuer._certificate, _now.AddYears(-1), _now.AddYears(9), RandomNumberGenerator.GetBytes(8));
+                issuer._certificate, _now.AddYears(-1), isExpired ? _now.AddHours(-1) : _now.AddYears(9),
+                RandomNumberGenerator.GetBytes(8));
             _certificate = signed.CopyWithPrivateKey(key);
         }
 
@@ -56,7 +64,8 @@ internal sealed class TestAuthority : IDisposable
 
     /// <summary>Writes a certificate with its key to new files, and returns settings that name them.</summary>
     public TlsOptions Issue(
-        string name = "server.global.nomad", TimeSpan? from = null, TimeSpan? to = null, bool isForClients = true)
+        string name = "server.global.nomad", TimeSpan? from = null, TimeSpan? to = null, bool isForClients = true,
+        bool isForLoopback = true)
     {
         int number = Interlocked.Increment(ref _issued);
         TlsOptions options = new()
@@ -65,21 +74,25 @@ internal sealed class TestAuthority : IDisposable
             CertFile = PathOf($"{number}.pem"),
             KeyFile = PathOf($"{number}-key.pem"),
         };
-        Write(options, name, from, to, isForClients);
+        Write(options, name, from, to, isForClients, isForLoopback);
         return options;
     }
 
     /// <summary>Writes a new certificate to the files that some settings name.</summary>
     public void Write(
         TlsOptions options, string name = "server.global.nomad", TimeSpan? from = null, TimeSpan? to = null,
-        bool isForClients = true)
+        bool isForClients = true, bool isForLoopback = true)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN={name}", key, HashAlgorithmName.SHA256);
         SubjectAlternativeNameBuilder names = new();
         names.AddDnsName(name);
-        names.AddDnsName("localhost");
-        names.AddIpAddress(IPAddress.Loopback);
+        if (isForLoopback)
+        {
+            names.AddDnsName("localhost");
+            names.AddIpAddress(IPAddress.Loopback);
+        }
+
         request.CertificateExtensions.Add(names.Build());
         OidCollection uses = [new Oid(ServerAuthentication)];
         if (isForClients)
@@ -88,8 +101,10 @@ internal sealed class TestAuthority : IDisposable
         }
 
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(uses, critical: false));
+        using ECDsa signer = _certificate.GetECDsaPrivateKey()!;
         using X509Certificate2 certificate = request.Create(
-            _certificate,
+            _certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(signer),
             _now + (from ?? TimeSpan.FromDays(-1)),
             _now + (to ?? TimeSpan.FromDays(365)),
             RandomNumberGenerator.GetBytes(8));

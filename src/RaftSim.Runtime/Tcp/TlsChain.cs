@@ -1,0 +1,83 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace RaftSim.Runtime;
+
+/// <summary>A certificate of a chain, with what the checks need of it.</summary>
+/// <param name="Subject">Its subject.</param>
+/// <param name="From">When it begins to be valid.</param>
+/// <param name="To">When it ends to be valid.</param>
+/// <param name="Uses">Its extended key usages; empty if it allows all.</param>
+/// <param name="Faults">What the platform objects to, apart from the time.</param>
+internal sealed record TlsLink(
+    string Subject, DateTimeOffset From, DateTimeOffset To, IReadOnlyList<string> Uses, X509ChainStatusFlags Faults)
+{
+    private const string AnyUse = "2.5.29.37.0";
+
+    /// <summary>Describes a certificate.</summary>
+    public static TlsLink Of(X509Certificate2 certificate, X509ChainStatusFlags faults = X509ChainStatusFlags.NoError)
+    {
+        string[] uses = [.. certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+            .SelectMany(static uses => uses.EnhancedKeyUsages.Cast<Oid>()).Select(static use => use.Value ?? "")];
+        uses = uses.Contains(AnyUse) ? [] : uses;
+        return new(certificate.Subject, new(certificate.NotBefore), new(certificate.NotAfter), uses, faults);
+    }
+}
+
+/// <summary>
+/// The certificates from one that is checked to a trusted authority. Each check returns its objection, or <see langword="null"/>.
+/// </summary>
+/// <param name="links">The certificates, beginning with the one that is checked.</param>
+internal sealed class TlsChain(IReadOnlyList<TlsLink> links)
+{
+    /// <summary>The extended key usage of a certificate for servers.</summary>
+    public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+
+    /// <summary>The extended key usage of a certificate for clients.</summary>
+    public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
+
+    private const X509ChainStatusFlags NameFaults = X509ChainStatusFlags.HasExcludedNameConstraint
+        | X509ChainStatusFlags.HasNotPermittedNameConstraint | X509ChainStatusFlags.InvalidNameConstraints;
+
+    /// <summary>The certificate that expires first.</summary>
+    public TlsLink Shortest => links.MinBy(static link => link.To)!;
+
+    /// <summary>From when all certificates are valid.</summary>
+    public DateTimeOffset ValidFrom => links.Max(static link => link.From);
+
+    /// <summary>Whether a signature is wrong: then the authority only has the name of the one that signed.</summary>
+    public bool IsForged => links.Any(static link => link.Faults.HasFlag(X509ChainStatusFlags.NotSignatureValid));
+
+    /// <summary>Returns a time as messages about certificates show it.</summary>
+    public static string Text(DateTimeOffset time) =>
+        time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+
+    /// <summary>Checks the signatures, and the limits that authorities set.</summary>
+    public string? WhyBroken() => First(static link => link.Faults switch
+    {
+        X509ChainStatusFlags.NoError => null,
+        _ when link.Faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>
+            "may not sign the certificates below it (basic constraints, key usage)",
+        _ when (link.Faults & NameFaults) != X509ChainStatusFlags.NoError => "has a name that its authority does not permit",
+        _ => $"is not valid: {link.Faults}",
+    });
+
+    /// <summary>Checks that all certificates allow a use: an authority limits those below it.</summary>
+    /// <param name="use"><see cref="ServerAuthentication"/> or <see cref="ClientAuthentication"/>.</param>
+    public string? WhyNotFor(string use) => First(link =>
+        link.Uses.Count == 0 || link.Uses.Contains(use, StringComparer.Ordinal)
+            ? null
+            : $"does not allow {(use is ServerAuthentication ? "server" : "client")} authentication");
+
+    /// <summary>Checks that all certificates are valid at a time.</summary>
+    public string? WhyNotAt(DateTimeOffset now) =>
+        First(link => link.To < now ? $"expired at {Text(link.To)}" : null)
+        ?? First(link => link.From > now ? $"is valid only from {Text(link.From)}" : null);
+
+    private string? First(Func<TlsLink, string?> objection) => links
+        .Select((link, position) => objection(link) is { } text
+            ? $"{(position == 0 ? "its certificate" : $"its authority {link.Subject}")} {text}"
+            : null)
+        .FirstOrDefault(static text => text is not null);
+}

@@ -1,0 +1,94 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// The authorities that a server or a client trusts. As in Go, each of them ends a chain, also an intermediate authority or the
+/// checked certificate itself. The platform alone would insist on a root.
+/// </summary>
+/// <param name="authorities">The certificates.</param>
+/// <param name="source">The name of their file or folder.</param>
+internal sealed class TlsTrust(X509Certificate2Collection authorities, string source)
+{
+    /// <summary>Returns a policy with which the platform trusts no authority, and asks no other machine.</summary>
+    public static X509ChainPolicy NewPolicy() => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+
+        // A stranger's certificate can name any address for its issuer.
+        DisableCertificateDownloads = true,
+    };
+
+    /// <summary>Returns why a certificate is not for a host; <see langword="null"/> if it is.</summary>
+    /// <param name="certificate">The certificate.</param>
+    /// <param name="host">A name or an IP address.</param>
+    /// <param name="allowCommonName">Whether the subject counts in a certificate without alternative names.</param>
+    public static string? WhyOther(X509Certificate2 certificate, string host, bool allowCommonName = false)
+    {
+        if (certificate.MatchesHostname(host, allowWildcards: true, allowCommonName))
+        {
+            return null;
+        }
+
+        string[] names = [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(static names => names.EnumerateDnsNames())];
+        return names.Length > 0
+            ? $"its certificate is for {string.Join(", ", names)}, not for {host}"
+            : $"its certificate, {certificate.Subject}, has no subject alternative name {host}";
+    }
+
+    /// <summary>Returns why the other side of a connection is not accepted; <see langword="null"/> if it is.</summary>
+    /// <param name="certificate">Its certificate.</param>
+    /// <param name="others">The other certificates that it has sent.</param>
+    /// <param name="use">The use that they must allow.</param>
+    /// <param name="now">The time.</param>
+    public string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection others, string use, DateTimeOffset now)
+    {
+        string?[] reasons =
+            [.. ChainsOf(certificate, others).Select(chain => chain.WhyBroken() ?? chain.WhyNotAt(now) ?? chain.WhyNotFor(use))];
+        return reasons.Contains(null)
+            ? null
+            : reasons.FirstOrDefault() ?? $"its certificate is not signed by an authority in {source}";
+    }
+
+    /// <summary>Returns a chain to each authority that has signed a certificate, directly or through others.</summary>
+    public IEnumerable<TlsChain> ChainsOf(X509Certificate2 certificate, X509Certificate2Collection others) => authorities
+        .Where(authority => AreSame(authority, certificate) || others.Append(certificate)
+            .Any(one => AreSame(one.Issuer, authority.Subject)))
+        .Select(authority => ChainTo(authority, certificate, others))
+        .OfType<TlsChain>()
+        .Where(static chain => !chain.IsForged);
+
+    private static TlsChain? ChainTo(X509Certificate2 authority, X509Certificate2 certificate, X509Certificate2Collection others)
+    {
+        if (AreSame(authority, certificate))
+        {
+            return new([TlsLink.Of(certificate)]);
+        }
+
+        using X509Chain chain = new() { ChainPolicy = NewPolicy() };
+        chain.ChainPolicy.CustomTrustStore.Add(authority);
+        chain.ChainPolicy.ExtraStore.Add(authority);
+
+        // Another edition of the authority, or a certificate above it, must not take its place or add objections.
+        chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !one.GetPublicKey().SequenceEqual(authority.GetPublicKey())
+            && (!AreSame(one.Subject, authority.Issuer) || AreSame(one.Subject, authority.Subject))).ToArray());
+        _ = chain.Build(certificate);
+        X509ChainElement[] elements = [.. chain.ChainElements];
+        int end = Array.FindIndex(elements, element => AreSame(element.Certificate, authority));
+        TlsLink[] links = [.. elements[..(end + 1)].Select(static element => TlsLink.Of(element.Certificate, FaultsOf(element)))];
+        Array.ForEach(elements, static element => element.Certificate.Dispose());
+        return end < 0 ? null : new(links);
+    }
+
+    // The chain is known to reach an authority. The platform does not check the time of one that is no root, so TlsChain does.
+    private static X509ChainStatusFlags FaultsOf(X509ChainElement element) =>
+        element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status)
+        & ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotTimeValid);
+
+    private static bool AreSame(string name, string other) => string.Equals(name, other, StringComparison.OrdinalIgnoreCase);
+
+    private static bool AreSame(X509Certificate2 one, X509Certificate2 other) =>
+        one.RawDataMemory.Span.SequenceEqual(other.RawDataMemory.Span);
+}

@@ -1,0 +1,99 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests that text from users and servers cannot act on a terminal, or pose as a line of the output.</summary>
+public sealed class PlainTextTests : IDisposable
+{
+    private const string Active = "a\e]0;b\a\u009b\u202ec";
+    private const string Plain = @"a\u001b]0;b\u0007\u009b\u202ec";
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: a name is one cell of one line, in a pipe and on a terminal.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_name_stays_in_its_cell(bool isTerminal)
+    {
+        await using WebApplication server = await ServeAsync(200, """{"Servers":[{"Node":"\u001b[2J\nb","Voter":true}]}""");
+        await using FakeScreen screen = new();
+
+        (string output, _) = await InProcess.EndAsync(
+            0, _folder.Path, isTerminal ? screen.Connect : null,
+            "operator", "raft", "list-peers", "-address", server.Urls.Single());
+
+        Assert.Contains(@"\u001b[2J\u000ab ", isTerminal ? screen.Text : output, StringComparison.Ordinal);
+    }
+
+    // Goal: the body of an error is one line of text.
+    [Fact]
+    public async Task An_error_of_a_server_stays_text()
+    {
+        await using WebApplication server = await ServeAsync(500, $"{Active}\nd");
+
+        string line = await InProcess.FailAsync(_folder.Path, null, "server", "members", "-address", server.Urls.Single());
+
+        Assert.EndsWith($"500 ({Plain} d)", line, StringComparison.Ordinal);
+    }
+
+    // Goal: JSON of another program, at an address given by mistake, gets one line.
+    [Theory]
+    [InlineData("server members", "{}")]
+    [InlineData("server join s1", "[]")]
+    [InlineData("operator raft list-peers", """{"Servers":[null]}""")]
+    [InlineData("operator autopilot health", """{"Servers":[],"Servers":[]}""")]
+    [InlineData("operator autopilot get-config", "1")]
+    public async Task Another_answer_is_one_line(string command, string answer)
+    {
+        await using WebApplication server = await ServeAsync(200, answer);
+
+        string line = await InProcess.FailAsync(_folder.Path, null, [.. command.Split(' '), "-address", server.Urls.Single()]);
+
+        Assert.Contains("gives another answer than servers of this program: ", line, StringComparison.Ordinal);
+    }
+
+    // Goal: JSON has no active characters either, and keeps its meaning.
+    [Fact]
+    public async Task JSON_keeps_its_meaning()
+    {
+        await using WebApplication server = await ServeAsync(200, "{\r\n\t\"Name\":\"\u009b\u202eé\"}");
+
+        (string output, _) = await InProcess.EndAsync(
+            0, _folder.Path, null, "server", "members", "-json", "-address", server.Urls.Single());
+
+        Assert.Contains(@"\u009b\u202eé", output, StringComparison.Ordinal);
+        Assert.Equal("\u009b\u202eé", (string?)JsonNode.Parse(output)!["Name"]);
+    }
+
+    // Goal: what a running cluster shows on a terminal is text, too.
+    [Fact]
+    public async Task A_display_shows_text()
+    {
+        await using FakeScreen screen = new();
+        await using InProcess cluster = InProcess.StartWith(
+            _folder.Path, screen.Connect, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", Active);
+
+        string text = await screen.WaitForAsync(static text => text.Contains("stop all", StringComparison.Ordinal));
+
+        Assert.Contains(Plain, text.Replace("\n", "", StringComparison.Ordinal), StringComparison.Ordinal);
+    }
+
+    private static async Task<WebApplication> ServeAsync(int status, string body)
+    {
+        WebApplication server = WebApplication.CreateSlimBuilder().Build();
+        server.Urls.Add("http://127.0.0.1:0");
+        server.Run(context =>
+        {
+            context.Response.StatusCode = status;
+            return context.Response.WriteAsync(body);
+        });
+        await server.StartAsync();
+        return server;
+    }
+}

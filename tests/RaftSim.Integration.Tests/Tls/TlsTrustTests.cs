@@ -1,0 +1,242 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Tls;
+
+/// <summary>Tests that servers and commands accept the chains and files that Go's programs accept, and no others.</summary>
+public sealed class TlsTrustTests : IDisposable
+{
+    private readonly TestAuthority _root = new("root");
+    private readonly TestAuthority _middle;
+
+    public TlsTrustTests() => _middle = new("middle", _root);
+
+    public void Dispose()
+    {
+        _middle.Dispose();
+        _root.Dispose();
+    }
+
+    // Goal: each certificate of the CA file ends a chain: between servers, for a caller of the HTTP API, and for a command.
+    [Theory]
+    [InlineData("middle", "own")]
+    [InlineData("middle", "own middle root")]
+    [InlineData("root", "own root middle")]
+    [InlineData("own", "own")]
+    [InlineData("namesake junk middle", "own")]
+    public async Task Every_certificate_of_the_CA_file_is_trusted(string trusted, string sent)
+    {
+        using TestAuthority namesake = new("middle", _root);
+        TlsOptions options = _middle.Issue();
+        string own = await File.ReadAllTextAsync(options.CertFile);
+        options.CaFile = _root.PathOf("trusted.pem");
+        await File.WriteAllTextAsync(options.CaFile, Join(trusted));
+        await File.WriteAllTextAsync(options.CertFile, Join(sent));
+
+        await UseEverywhereAsync(options);
+
+        string Join(string names) => string.Concat(names.Split(' ').Select(name => name switch
+        {
+            "own" => own,
+            "junk" => "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
+            _ => File.ReadAllText((name switch { "root" => _root, "middle" => _middle, _ => namesake }).CaFile),
+        }));
+    }
+
+    // Goal: files work as editors and other tools write them, for servers and for commands.
+    [Theory]
+    [InlineData("utf-16")]
+    [InlineData("joined")]
+    [InlineData("one file")]
+    [InlineData("other label")]
+    [InlineData("two keys")]
+    public async Task Forms_of_files(string form)
+    {
+        TlsOptions options = _root.Issue();
+        string key = await File.ReadAllTextAsync(options.KeyFile);
+        foreach (string file in (string[])[options.CaFile, options.CertFile, options.KeyFile])
+        {
+            string text = await File.ReadAllTextAsync(file);
+            await File.WriteAllBytesAsync(file, form switch
+            {
+                "utf-16" => Encoding.Unicode.GetBytes(text.ReplaceLineEndings("\r\n")),
+                "joined" => Encoding.UTF8.GetBytes($"\uFEFF# a note\uFEFF{text.TrimEnd()}\uFEFF{text}"),
+                "one file" => Encoding.UTF8.GetBytes(key + text),
+                "other label" => Encoding.UTF8.GetBytes(text.Replace("PRIVATE", "EC PRIVATE", StringComparison.Ordinal)),
+                _ => Encoding.UTF8.GetBytes(await File.ReadAllTextAsync(_middle.Issue().KeyFile) + text),
+            });
+        }
+
+        await UseEverywhereAsync(options);
+    }
+
+    // Goal: an authority that is no root is checked like one: its signature, its time and its uses.
+    [Theory]
+    [InlineData("namesake", "its certificate is not signed by an authority in ")]
+    [InlineData("expired", "its authority CN=middle expired at ")]
+    [InlineData("clients only", "its authority CN=middle does not allow server authentication")]
+    public async Task A_trusted_intermediate_is_checked(string fault, string reason)
+    {
+        using TestAuthority signer = new(
+            "middle", _root, fault is "clients only" ? TlsChain.ClientAuthentication : null, isExpired: fault is "expired");
+        TlsOptions options = signer.Issue();
+        options.Rpc = false;
+        await File.AppendAllTextAsync(options.CertFile, await File.ReadAllTextAsync(signer.CaFile));
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using WebApplication api = await ServeAsync(certificates);
+
+        string line = await InProcess.FailAsync(
+            _root.PathOf(""), null, "server", "members", "-address", api.Urls.Single(), "-ca-cert",
+            fault is "namesake" ? _middle.CaFile : signer.CaFile);
+
+        Assert.Contains($"TLS failed: {reason}", line, StringComparison.Ordinal);
+    }
+
+    // Goal: a server does not start with a chain that other servers would refuse because of an authority's uses.
+    [Fact]
+    public void An_authority_for_servers_only_is_refused_at_the_start()
+    {
+        using TestAuthority limited = new("limited", _root, TlsChain.ServerAuthentication);
+        TlsOptions options = limited.Issue();
+        options.CaFile = _root.CaFile;
+        File.AppendAllText(options.CertFile, File.ReadAllText(limited.CaFile));
+
+        Assert.EndsWith(
+            "its authority CN=limited does not allow client authentication", Assert.Single(options.Problems()),
+            StringComparison.Ordinal);
+    }
+
+    // Goal: a server does not start with a key that no handshake would succeed with.
+    [Fact]
+    public void A_curve_that_TLS_lacks_is_refused_at_the_start()
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.CreateFromFriendlyName("secp256k1"));
+        TlsOptions options = SelfSigned(new("CN=s1", key, HashAlgorithmName.SHA256), key);
+
+        Assert.Contains("that this system's TLS accepts: ", Assert.Single(options.Problems()), StringComparison.Ordinal);
+    }
+
+    // Goal: a server and a command refuse a file for the same, true reason.
+    [Theory]
+    [InlineData("der", "cert", "must contain a certificate in PEM form; it is binary, such as DER or PKCS #12")]
+    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is damaged or cut off")]
+    [InlineData("swapped", "key", "must contain a private key in PEM form; it has only CERTIFICATE")]
+    [InlineData("reversed", "key", "; it belongs to number 2, so put that first")]
+    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is damaged or another kind")]
+    [InlineData("encrypted", "key", "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password")]
+    [InlineData("ed25519", "key", "must be an RSA or ECDSA key, as .NET requires for TLS; ")]
+    public async Task The_true_reason_is_named(string fault, string file, string reason)
+    {
+        TlsOptions options = _root.Issue();
+        string own = await File.ReadAllTextAsync(options.CertFile);
+        using X509Certificate2 certificate = X509Certificate2.CreateFromPem(own);
+        await (fault switch
+        {
+            "der" => File.WriteAllBytesAsync(options.CertFile, certificate.RawData),
+            "cut" => File.WriteAllTextAsync(options.CertFile, own[..200]),
+            "swapped" => File.WriteAllTextAsync(options.KeyFile, own),
+            "reversed" => File.WriteAllTextAsync(options.CertFile, await File.ReadAllTextAsync(_root.CaFile) + own),
+            "openssh" => File.WriteAllTextAsync(options.KeyFile, PemEncoding.WriteString("OPENSSH PRIVATE KEY", [1, 2])),
+            "encrypted" => File.WriteAllTextAsync(options.KeyFile, PemEncoding.WriteString("ENCRYPTED PRIVATE KEY", [1, 2])),
+            _ => File.WriteAllTextAsync(options.CertFile, Ed25519Certificate()),
+        });
+
+        string line = await InProcess.FailAsync(
+            _root.PathOf(""), null, "server", "members", "-address=https://127.0.0.1:1", "-client-cert", options.CertFile,
+            "-client-key", options.KeyFile);
+
+        Assert.StartsWith($"error: --client-{file} ", line, StringComparison.Ordinal);
+        Assert.Contains(reason, line, StringComparison.Ordinal);
+        Assert.Contains(reason, Assert.Single(options.Problems()), StringComparison.Ordinal);
+    }
+
+    // Goal: an authority with an RSA key and without a key identifier signs certificates, as with Nomad's command.
+    [Fact]
+    public async Task An_authority_of_another_tool_signs()
+    {
+        using RSA key = RSA.Create(2_048);
+        CertificateRequest request = new("CN=other", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        TlsOptions authority = SelfSigned(request, key);
+
+        await InProcess.EndAsync(
+            0, _root.PathOf(""), null, "tls", "cert", "create", "-server", "-ca", authority.CertFile, "-key", authority.KeyFile);
+
+        await UseEverywhereAsync(new()
+        {
+            CaFile = authority.CertFile,
+            CertFile = _root.PathOf("global-server-nomad.pem"),
+            KeyFile = _root.PathOf("global-server-nomad-key.pem"),
+        });
+        TlsOptions leaf = _root.Issue();
+        Assert.EndsWith(
+            "must be an authority; CN=server.global.nomad may not sign",
+            await InProcess.FailAsync(
+                _root.PathOf(""), null, "tls", "cert", "create", "-cli", "-ca", leaf.CertFile, "-key", leaf.KeyFile),
+            StringComparison.Ordinal);
+    }
+
+    private static string Ed25519Certificate()
+    {
+        using ECDsa signer = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        X500DistinguishedName name = new("CN=s1");
+        PublicKey key = new(new Oid("1.3.101.112"), null, new AsnEncodedData(new byte[32]));
+        using X509Certificate2 certificate = new CertificateRequest(name, key, HashAlgorithmName.SHA256).Create(
+            name, X509SignatureGenerator.CreateForECDsa(signer), DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue, [1]);
+        return certificate.ExportCertificatePem();
+    }
+
+    private static async Task<WebApplication> ServeAsync(TlsCertificates certificates)
+    {
+        WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0", builder =>
+            builder.Services.Configure<OperatorApiOptions>(options => options.Certificates = certificates));
+        await api.StartAsync();
+        return api;
+    }
+
+    private TlsOptions SelfSigned(CertificateRequest request, AsymmetricAlgorithm key)
+    {
+        using X509Certificate2 certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue);
+        TlsOptions options = new() { CertFile = _root.PathOf("self.pem"), KeyFile = _root.PathOf("self-key.pem"), Rpc = false };
+        File.WriteAllText(options.CertFile, certificate.ExportCertificatePem());
+        File.WriteAllText(options.KeyFile, key.ExportPkcs8PrivateKeyPem());
+        return options;
+    }
+
+    // Both sides of both ports use the same files.
+    private async Task UseEverywhereAsync(TlsOptions options)
+    {
+        options.VerifyHttpsClient = true;
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        TaskCompletionSource received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using TcpTransport one = new(TcpHarness.Quick with { Certificates = certificates }, _ => received.TrySetResult());
+        await using TcpTransport other = new(TcpHarness.Quick with { Certificates = certificates }, _ => { });
+        one.Start();
+        other.Start();
+        Assert.True(other.TrySend(new()
+        {
+            From = new("other"),
+            FromDisk = default,
+            FromAddress = other.Address,
+            ToAddress = one.Address,
+            Lane = Lane.Control,
+            Message = ServerMessage.Of(new StatsRequest(1)),
+        }));
+        await received.Task.WaitAsync(Quick.SafetyNet);
+
+        await using WebApplication api = await ServeAsync(certificates);
+        await InProcess.EndAsync(
+            0, _root.PathOf(""), null, "server", "members", "-address", api.Urls.Single(), "-ca-cert", options.CaFile,
+            "-client-cert", options.CertFile, "-client-key", options.KeyFile);
+    }
+}
