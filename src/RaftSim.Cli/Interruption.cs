@@ -3,13 +3,22 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Cli;
 
 /// <summary>
-/// Turns Ctrl+C, SIGTERM and SIGHUP (the terminal was closed) into a cancellation, so that the program can end cleanly.
-/// The second signal ends the process at once, as if it were not caught.
+/// Turns Ctrl+C, SIGTERM and the closing of the terminal into a cancellation, so that the program can end cleanly. A second
+/// Ctrl+C or SIGTERM ends the process at once, as if it were not caught. Servers also take SIGHUP as a request to read their
+/// files again.
 /// </summary>
-public sealed class Interruption : IDisposable
+public sealed partial class Interruption : IDisposable
 {
+    // From signal.h, the same on Linux and macOS.
+    private const int HangUpSignal = 1;
+    private const nint DefaultHandler = 0;
+    private const nint IgnoringHandler = 1;
+
+    // Never disposed: a signal or the watch may cancel it while the process ends.
     private readonly CancellationTokenSource _source = new();
     private readonly List<PosixSignalRegistration> _registrations = [];
+    private TerminalWatch? _terminal;
+    private Action? _reload;
 
     /// <summary>Starts to catch the signals, unless this has been done before. The first signal cancels the token.</summary>
     public CancellationToken Catch()
@@ -18,7 +27,14 @@ public sealed class Interruption : IDisposable
         {
             _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt));
             _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt));
-            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, Interrupt));
+
+            // After nohup the signal is ignored, and the runtime would leave it so. Then the terminal does not matter.
+            if (_reload is not null && SetHandler(HangUpSignal, DefaultHandler) != IgnoringHandler)
+            {
+                _terminal = new(TerminalWatch.CountTies, _source.Cancel, TimeProvider.System);
+            }
+
+            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, HangUp));
         }
 
         return _source.Token;
@@ -28,7 +44,15 @@ public sealed class Interruption : IDisposable
     public void Dispose()
     {
         _registrations.ForEach(registration => registration.Dispose());
-        _source.Dispose();
+        _terminal?.Dispose();
+    }
+
+    /// <summary>Does the same as <see cref="Catch"/>, but a SIGHUP calls an action unless the terminal has hung up.</summary>
+    internal CancellationToken CatchAndReload(Action reload)
+    {
+        // Windows has this signal only for a console that is closed.
+        _reload = OperatingSystem.IsWindows() ? null : reload;
+        return Catch();
     }
 
     private void Interrupt(PosixSignalContext context)
@@ -36,4 +60,21 @@ public sealed class Interruption : IDisposable
         context.Cancel = !_source.IsCancellationRequested;
         _source.Cancel();
     }
+
+    // One hang-up often sends the signal twice, so a second one does not end the process.
+    private void HangUp(PosixSignalContext context)
+    {
+        context.Cancel = true;
+        if (_reload is null)
+        {
+            _source.Cancel();
+        }
+        else if (_terminal?.Signal() is not true && !_source.IsCancellationRequested)
+        {
+            _reload();
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetHandler(int signal, nint handler);
 }

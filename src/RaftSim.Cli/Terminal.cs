@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Threading.Channels;
+using RaftSim.Cli.Output;
 using Spectre.Console;
 
 namespace RaftSim.Cli;
@@ -54,6 +55,12 @@ public sealed record Terminal
     public Func<CancellationToken> CatchInterruption { get; init; } = () => CancellationToken.None;
 
     /// <summary>
+    /// Does the same for servers, and calls an action for each SIGHUP that does not end them. It is <see langword="null"/> if
+    /// the program runs inside another one.
+    /// </summary>
+    internal Func<Action, CancellationToken>? CatchAndReload { get; init; }
+
+    /// <summary>
     /// Starts the program again with the given environment variables, in the same process and with the same arguments. Returns
     /// only if that is not possible. It is <see langword="null"/> if the program runs inside another one.
     /// </summary>
@@ -69,6 +76,16 @@ public sealed record Terminal
             environment[(string)variable.Key] = (string?)variable.Value ?? "";
         }
 
+        if (!Console.IsOutputRedirected)
+        {
+            Console.SetOut(new HangUpWriter(Console.Out));
+        }
+
+        if (!Console.IsErrorRedirected)
+        {
+            Console.SetError(new HangUpWriter(Console.Error));
+        }
+
         return new Terminal
         {
             Out = Console.IsOutputRedirected ? Plain(Console.OpenStandardOutput()) : Console.Out,
@@ -77,6 +94,7 @@ public sealed record Terminal
             Environment = environment,
             Folder = Directory.GetCurrentDirectory(),
             CatchInterruption = interruption.Catch,
+            CatchAndReload = interruption.CatchAndReload,
             Restart = ProcessRestart.Run,
             Display = Console.IsOutputRedirected ? null : AnsiConsole.Console,
             Keys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,

@@ -23,11 +23,11 @@ internal static class ClusterCommand
             + "  raftsim cluster --servers 5\n"
             + "  raftsim cluster --ephemeral --base-port 0");
         SettingOptions options = new(command, KnownSettings.OfCluster);
-        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, terminal.CatchInterruption()));
+        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, new Reload(terminal)));
         return command;
     }
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal process, CancellationToken interrupted)
+    private static async Task<int> RunAsync(SettingValues values, Terminal process, Reload reload)
     {
         IAnsiConsole? display = process.Keys is null ? null : process.Display;
         Terminal terminal = display is null || process.Screen is null
@@ -38,7 +38,7 @@ internal static class ClusterCommand
         await using ClusterRun run = new(values, terminal, loggers);
         using IDisposable subscription =
             run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, server.Status, raised));
-        await run.StartAsync(interrupted);
+        await run.StartAsync(reload.Interrupted);
         if (display is not null)
         {
             display.MarkupLine($"Live page: [bold]{run.Addresses[0].Http}/ui/[/]");
@@ -48,9 +48,9 @@ internal static class ClusterCommand
                 display.WriteLine($"Clients: export NOMAD_ADDR={run.Addresses[0].Http} NOMAD_CACERT={run.CaFile}");
             }
 
-            run.Events.Begin();
+            run.Begin(reload);
             await using ClusterKeys keys = new(run, display, terminal);
-            await Ending.WaitAsync(run.Cluster.Completion, interrupted);
+            await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
             return 0;
         }
 
@@ -58,8 +58,8 @@ internal static class ClusterCommand
         string trust = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
         terminal.Out.WriteLine(
             $"Try: curl {trust}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");
-        run.Events.Begin();
-        await Ending.WaitAsync(run.Cluster.Completion, interrupted);
+        run.Begin(reload);
+        await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
         return 0;
     }
 }

@@ -15,6 +15,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     private readonly Terminal _terminal;
     private readonly ScratchFolder _scratch = new();
     private readonly TlsCertificates? _certificates;
+    private readonly AccessFile _access;
     private readonly WebServers _webs;
     private ClusterLayout _layout;
     private bool _takesAnyPort;
@@ -30,7 +31,8 @@ internal sealed class ClusterRun : IAsyncDisposable
         _layout = ClusterLayout.Decide(values, Folder);
         _certificates = TlsSettings.OpenForCluster(
             values, terminal, loggers, () => Path.Combine(Folder ?? _scratch.Path, "tls"));
-        _webs = new(_certificates);
+        _access = new(values, terminal, loggers.CreateLogger<AccessFile>());
+        _webs = new(_certificates, _access);
         Events = new EventLines(terminal);
         Cluster = new LocalCluster(new LocalClusterOptions
         {
@@ -75,6 +77,13 @@ internal sealed class ClusterRun : IAsyncDisposable
 
         await Cluster.StartAsync(cancellationToken);
         SaveLayout();
+    }
+
+    /// <summary>Begins to print events and to answer SIGHUP.</summary>
+    public void Begin(Reload reload)
+    {
+        Events.Begin();
+        reload.Begin(ClusterCommand.Name, Events, _certificates, _access);
     }
 
     /// <summary>

@@ -33,11 +33,11 @@ internal static class ServerCommand
         }
 
         SettingOptions options = new(command, KnownSettings.OfServer);
-        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, terminal.CatchInterruption()));
+        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, new Reload(terminal)));
         return command;
     }
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, CancellationToken interrupted)
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
     {
         RaftServerOptions options = ServerSettings.OfServer(values);
         options.DataFolder = options.DataFolder is null ? null : Path.GetFullPath(options.DataFolder, terminal.Folder);
@@ -49,9 +49,10 @@ internal static class ServerCommand
         await using ServerHost server = new(options, loggers: loggers);
         EventLines events = new(terminal);
         using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, server.Status, raised));
-        await using WebServers webs = new(certificates);
+        AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());
+        await using WebServers webs = new(certificates, access);
         await webs.StartAsync(server, http.ToString(), values, terminal);
-        await server.StartAsync(interrupted);
+        await server.StartAsync(reload.Interrupted);
         AddressTable.Print(terminal,
         [
             new AddressRow(
@@ -59,7 +60,8 @@ internal static class ServerCommand
         ]);
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
-        await Ending.WaitAsync(server.Completion, interrupted);
+        reload.Begin(server.Name, events, certificates, access);
+        await Ending.WaitAsync(server.Completion, reload.Interrupted);
 
         // The port closes first, so that clients turn to another server: this one would refuse their requests while it
         // stops. Requests that are still waiting then are answered once it has stopped.

@@ -13,7 +13,8 @@ namespace RaftSim.Cli.Commands;
 
 /// <summary>The web servers of a command, one for each Raft server.</summary>
 /// <param name="certificates">The certificates for HTTPS; <see langword="null"/> without TLS.</param>
-internal sealed class WebServers(TlsCertificates? certificates) : IAsyncDisposable
+/// <param name="access">The settings of access control.</param>
+internal sealed class WebServers(TlsCertificates? certificates, AccessFile access) : IAsyncDisposable
 {
     private readonly Lock _starting = new();
     private IReadOnlyList<WebApplication> _running = [];
@@ -28,7 +29,7 @@ internal sealed class WebServers(TlsCertificates? certificates) : IAsyncDisposab
     public async Task StartAsync(
         IOperator server, string listen, SettingValues values, Terminal terminal, ClusterLab? lab = null)
     {
-        OperatorApiOptions options = ReadOptions(values, terminal);
+        OperatorApiOptions options = ReadOptions(values);
         options.Certificates = certificates;
         WebApplication web = OperatorWebHost.Create(
             server, listen, builder =>
@@ -72,12 +73,12 @@ internal sealed class WebServers(TlsCertificates? certificates) : IAsyncDisposab
         }
     }
 
-    private static OperatorApiOptions ReadOptions(SettingValues values, Terminal terminal)
+    private OperatorApiOptions ReadOptions(SettingValues values)
     {
         OperatorApiOptions options = new() { ServesPrometheus = values.Flag(KnownSettings.HttpPrometheus) };
         ServerSettings.Set(values, options.Limits);
         values.Require(options.Limits.Problems());
-        AccessFile.Apply(values, terminal, options.Access);
+        access.Apply(options.Access);
         string origins = values.TextOrNull(KnownSettings.HttpAllowedOrigins) ?? "";
         foreach (string origin in origins.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {

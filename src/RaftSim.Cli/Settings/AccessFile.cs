@@ -1,10 +1,11 @@
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 using RaftSim.Http;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>Reads the file of tokens and policies that <c>--acl-file</c> names.</summary>
-internal static class AccessFile
+/// <summary>The file of tokens and policies that <c>--acl-file</c> names, for all servers of a process. Thread-safe.</summary>
+internal sealed partial class AccessFile(SettingValues values, Terminal terminal, ILogger logger)
 {
     private static readonly JsonSerializerOptions _json = new()
     {
@@ -14,25 +15,67 @@ internal static class AccessFile
         UnmappedMemberHandling = System.Text.Json.Serialization.JsonUnmappedMemberHandling.Disallow,
     };
 
-    /// <summary>
-    /// Configures access control from the settings. Throws <see cref="UsageException"/> if the file cannot be read or
-    /// is invalid.
-    /// </summary>
-    public static void Apply(SettingValues values, Terminal terminal, AccessOptions access)
-    {
-        access.Enabled = values.Flag(KnownSettings.Acl);
-        if (values.TextOrNull(KnownSettings.AclFile) is not { } file)
-        {
-            return;
-        }
+    private readonly string? _file = values.TextOrNull(KnownSettings.AclFile);
+    private readonly Lock _changing = new();
+    private readonly List<AccessOptions> _users = [];
+    private Contents? _inUse;
 
-        // Reads the file as text, in the encoding that its first bytes indicate.
-        Contents contents = OptionFile.Use(
-            KnownSettings.AclFile.Option,
-            file,
-            terminal.Folder,
-            path => JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json)) ?? new(null, null);
-        access.Enabled = true;
+    /// <summary>Whether the settings name a file.</summary>
+    public bool IsGiven => _file is not null;
+
+    /// <summary>
+    /// Configures the access control of a server. The first call reads the file, and throws <see cref="UsageException"/> if it
+    /// cannot be read or is invalid.
+    /// </summary>
+    public void Apply(AccessOptions access)
+    {
+        access.Enabled = values.Flag(KnownSettings.Acl) || IsGiven;
+        if (IsGiven)
+        {
+            lock (_changing)
+            {
+                _users.Add(Fill(access, _inUse ??= Read()));
+            }
+        }
+    }
+
+    /// <summary>Reads the file again. Returns whether all servers use it now; otherwise the log says why not.</summary>
+    public bool Reload()
+    {
+        lock (_changing)
+        {
+            try
+            {
+                _inUse = Read();
+            }
+            catch (UsageException e)
+            {
+                LogKept(logger, e.Message);
+                return false;
+            }
+
+            AccessOptions next = Fill(new(), _inUse);
+            _users.ForEach(access => access.Replace(next));
+            return true;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Error, "Keeps the previous tokens and policies, because the file is not valid: {Problem}")]
+    private static partial void LogKept(ILogger logger, string problem);
+
+    // Reads the file as text, in the encoding that its first bytes indicate.
+    private Contents Read() => OptionFile.Use(KnownSettings.AclFile.Option, _file!, terminal.Folder, static path =>
+    {
+        Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
+        bool hasNull = contents.Policies?.ContainsValue(null!) is true
+            || contents.Tokens?.Any(static token => token is null || token.Policies?.Contains(null) is true) is true;
+        string? problem = hasNull ? "must not have null in place of a token or a policy" : null;
+        problem ??= Fill(new(), contents).Problems() is [{ } first, ..] ? first : null;
+        return problem is null ? contents : throw new JsonException(problem);
+    });
+
+    private static AccessOptions Fill(AccessOptions access, Contents contents)
+    {
         foreach ((string name, string rules) in contents.Policies ?? [])
         {
             access.Policies[name] = rules;
@@ -52,10 +95,7 @@ internal static class AccessFile
             access.Tokens.Add(known);
         }
 
-        if (access.Problems() is [{ } problem, ..])
-        {
-            throw new UsageException($"{KnownSettings.AclFile.Option} {file}: {problem}");
-        }
+        return access;
     }
 
     private sealed record Contents(Dictionary<string, string>? Policies, Token[]? Tokens);

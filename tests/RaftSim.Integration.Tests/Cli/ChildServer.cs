@@ -50,21 +50,23 @@ internal sealed class ChildServer : IAsyncDisposable
 
     /// <summary>Starts a program from the test's folder as a child process, with additional environment variables.</summary>
     public static ChildServer Start(
-        string program, string folder, IReadOnlyDictionary<string, string> environment, params string[] args)
+        string program, string folder, IReadOnlyDictionary<string, string> environment, params string[] args) =>
+        Run(folder, environment, ["dotnet", Path.Combine(AppContext.BaseDirectory, program), .. args]);
+
+    /// <summary>Starts any command as a child process.</summary>
+    public static ChildServer Run(string folder, params string[] command) =>
+        Run(folder, new Dictionary<string, string>(StringComparer.Ordinal) { ["TERM"] = "xterm" }, command);
+
+    private static ChildServer Run(string folder, IReadOnlyDictionary<string, string> environment, string[] command)
     {
-        ProcessStartInfo start = new("dotnet")
+        ProcessStartInfo start = new(command[0], command[1..])
         {
             WorkingDirectory = folder,
             UseShellExecute = false,
+            RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, program));
-        foreach (string arg in args)
-        {
-            start.ArgumentList.Add(arg);
-        }
-
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;
@@ -96,9 +98,15 @@ internal sealed class ChildServer : IAsyncDisposable
     /// <summary>Sends SIGTERM or another signal, and returns the exit code.</summary>
     public async Task<int> TerminateAsync(string signal = "TERM")
     {
+        await SignalAsync(signal);
+        return await EndAsync();
+    }
+
+    /// <summary>Sends a signal.</summary>
+    public async Task SignalAsync(string signal)
+    {
         using Process kill = Process.Start("kill", [$"-{signal}", $"{_process.Id}"]);
         await kill.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
-        return await EndAsync();
     }
 
     /// <summary>Waits until the process ends, and returns the exit code.</summary>

@@ -5,7 +5,7 @@ using RaftSim.Integration.Tests.Http;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the effects of a command's environment: signals, and variables that .NET itself reads.</summary>
+/// <summary>Tests the effects of a command's environment: variables that .NET itself reads.</summary>
 public sealed class EnvironmentTests : IDisposable
 {
     private static readonly string[] Server =
@@ -14,17 +14,6 @@ public sealed class EnvironmentTests : IDisposable
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
-
-    // Goal: if the terminal is closed, a server stops as cleanly as after SIGTERM.
-    [Fact]
-    public async Task SIGHUP_stops_a_server_cleanly()
-    {
-        await using ChildServer server = ChildServer.Start(_folder.Path, Server);
-        await server.Out.WaitForAsync("s1");
-
-        Assert.Equal(0, await server.TerminateAsync("HUP"));
-        Assert.Equal("", server.Error.Text);
-    }
 
     // Goal: two servers never share a folder, even if .NET does not lock files.
     [Fact]
