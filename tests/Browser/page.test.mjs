@@ -104,6 +104,7 @@ test("A strict setting is saved after its cost was said, and the advice names it
     await page.click("#save");
     await page.click("#question-yes");
     await says(page, "settings-told", "Saved.");
+    await says(page, "headline", "run, but count as unhealthy");
     await says(page, "advice", "LastContactThreshold 1µs is too short");
   });
 }));

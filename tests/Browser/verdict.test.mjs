@@ -31,7 +31,7 @@ const Settings = {
 const Verdicts = [
   [runningOf("Vvv", { Cause: "LastContactTooOld", Contact: 130 }), "Act soon", "s2 and s3 run, but", "100ms is too short"],
   [runningOf("VVv", { Cause: "LastContactTooOld", Contact: 900 }), "Act soon", "One more", "between the leader and s3"],
-  [runningOf("VVVVv", { Cause: "TooFarBehind" }), "No hurry", "s5 is unhealthy", "Let s5 catch up"],
+  [runningOf("VVVVv", { Cause: "TooFarBehind", Answers: false }), "No hurry", "s5 is unhealthy", "Let s5 catch up"],
   [runningOf("VVv", { Cause: "OtherTerm" }), "Act soon", "One more", "look at the log of s3"],
   [runningOf("VVv", { Cause: "NotAlive" }), "Act soon", "One more", "Bring s3 back"],
   [stateOf("VVV"), "Nothing to do", "All is well", "1 server may fail"],

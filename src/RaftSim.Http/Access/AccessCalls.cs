@@ -1,9 +1,5 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using RaftSim.Http.Go;
-using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http.Access;
@@ -21,8 +17,6 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
 {
     // Leaves room in a command for the record's name, and for the expired tokens that a new one takes away.
     private const int ValueBytesMax = Limits.CommandBytesMax - (16 << 10);
-
-    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
 
     /// <summary>The result of a read that the sender has no right to.</summary>
     public static Found Denied => new(null, static () => Answer.Error(StatusCodes.Status403Forbidden, "Permission denied"));
@@ -68,7 +62,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
                     : Answer.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {full}"));
             }
 
-            SetIndex(request, reply.Index);
+            BlockingRead.SetIndex(request, reply.Index);
             return answer(reply.Index);
         });
     }
@@ -145,10 +139,9 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         }
 
         HttpContext context = request.Context;
-        (ulong after, TimeSpan wait) = WaitOf(request.Query);
+        (ulong after, TimeSpan wait) = BlockingRead.WaitOf(request.Query);
         long start = time.GetTimestamp();
-        CancellationToken stopping = context.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
-        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
+        using CancellationTokenSource ended = BlockingRead.EndOf(context);
         AccessCopy copy = calls.Access.CopyOf(request.Server);
         while (true)
         {
@@ -168,34 +161,12 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
             TimeSpan left = wait - time.GetElapsedTime(start);
             if (after == 0 || index.Value > after || left <= TimeSpan.Zero || ended.IsCancellationRequested)
             {
-                SetIndex(request, index);
-                await SetLeaderAsync(request, isStale).ConfigureAwait(false);
+                BlockingRead.SetIndex(request, index);
+                await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
                 return found.Answer();
             }
 
             await copy.WhenChangedAsync(known.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-    }
-
-    private static (ulong After, TimeSpan Wait) WaitOf(GoQuery query)
-    {
-        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
-        return (
-            Strconv.TryParseUint64(query.First("index") ?? "", out ulong after, out _) ? after : 0,
-            given > Duration.Zero && wait < _waitMax ? wait : _waitMax);
-    }
-
-    private static void SetIndex(ApiRequest request, LogIndex index) =>
-        request.Context.Response.Headers["X-Nomad-Index"] = index.Value.ToString(CultureInfo.InvariantCulture);
-
-    private static async Task SetLeaderAsync(ApiRequest request, bool isStale)
-    {
-        AgentReply? own = isStale
-            ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
-                as AgentReply
-            : null;
-        IHeaderDictionary headers = request.Context.Response.Headers;
-        headers["X-Nomad-KnownLeader"] = own is { Status.Leader.IsNone: true } ? "false" : "true";
-        headers["X-Nomad-LastContact"] = ((own?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);
     }
 }

@@ -42,7 +42,7 @@ internal sealed record StoredToken(
     DateTimeOffset? ExpirationTime)
 {
     /// <summary>
-    /// The lifetime that was asked for, in nanoseconds. It is 0 for none, and <see langword="null"/> if version 0.1 wrote the token.
+    /// The lifetime that was asked for, in nanoseconds; 0 for none. Tokens of version 0.1 and the first one lack it.
     /// </summary>
     public long? TtlNanos { get; init; }
 }

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using RaftSim.Server;
 using static RaftSim.Http.Access.AccessCalls;
+using static RaftSim.Http.Access.AccessRecords;
 
 namespace RaftSim.Http.Access;
 
@@ -10,7 +11,7 @@ namespace RaftSim.Http.Access;
 /// <param name="calls">The steps that these endpoints share.</param>
 internal sealed class PolicyApi(AccessCalls calls)
 {
-    private static readonly RecordWrite _deleted = new(AccessRecords.PolicyDeleted, ReadOnlyMemory<byte>.Empty);
+    private static readonly RecordWrite _deleted = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
     /// <summary><c>GET /v1/acl/policies</c>.</summary>
     public Task PoliciesAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
@@ -24,7 +25,7 @@ internal sealed class PolicyApi(AccessCalls calls)
             ("GET", "self") => calls.ReadAsync(
                 request, (known, caller) => caller.Token == Caller.Anonymous ? Denied : List(request, known, caller)),
             ("GET", var name) => calls.ReadAsync(request, (known, caller) => Find(request, name, known, caller)),
-            ("DELETE", var name) => WriteAsync(request, [new(AccessRecords.PolicyPrefix + name, null), _deleted], static _ => Done),
+            ("DELETE", var name) => WriteAsync(request, [new(PolicyPrefix + name, null), _deleted], static _ => Done),
             (_, "self") => Task.FromResult(ApiCalls.WrongMethod),
             (_, var name) => calls.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
         });
@@ -54,6 +55,6 @@ internal sealed class PolicyApi(AccessCalls calls)
 
     private static Task<Answer> PutAsync(ApiRequest request, string name, PolicyRequest body) =>
         string.Equals(body.Name, name, StringComparison.Ordinal)
-            ? WriteAsync(request, [new(AccessRecords.PolicyPrefix + name, AccessRecords.ValueOf(body.ToPolicy()))], static _ => Done)
+            ? WriteAsync(request, [new(PolicyPrefix + name, ValueOf(body.ToPolicy()))], static _ => Done)
             : ApiCalls.BadRequest("ACL policy name does not match request path");
 }

@@ -39,7 +39,10 @@ internal sealed class TokenApi(AccessCalls calls)
 
     /// <summary><c>GET /v1/acl/token/self</c>: the token that the request carries.</summary>
     public Task OwnTokenAsync(HttpContext context) => calls.ServeAsync(
-        context, "GET", request => calls.ReadAsync(request, (_, caller) => Find(request, caller.Token!, caller)), isAlwaysOn: true);
+        context,
+        "GET",
+        request => calls.ReadAsync(request, (_, caller) => Find(request, caller.Token!, caller)),
+        isAlwaysOn: true);
 
     /// <summary><c>/v1/acl/token/ACCESSOR</c>. A client token may read only itself.</summary>
     public Task TokenAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
@@ -92,8 +95,8 @@ internal sealed class TokenApi(AccessCalls calls)
             new(ClusterRecord.FirstToken, AccessRecords.ValueOf(accessor)) { Cas = 0 },
             new(AccessRecords.TokenPrefix + accessor, AccessRecords.ValueOf(token)),
         ];
-        return WriteAsync(
-            request, writes, index => Show(request, new(accessor, token, index, index), secret), Bad("ACL bootstrap already done"));
+        Answer again = Bad("ACL bootstrap already done");
+        return WriteAsync(request, writes, index => Show(request, new(accessor, token, index, index), secret), again);
     }
 
     private Task<Answer> PutAsync(ApiRequest request, string? accessor) => calls.WithBodyAsync(request, TokenRequest.Read, body =>
@@ -132,8 +135,8 @@ internal sealed class TokenApi(AccessCalls calls)
     }
 
     // A token that is to be revoked must not stay valid because its accessor was mistyped.
-    private Task<Answer> DeleteAsync(ApiRequest request, string accessor) => calls.WithKnownAsync(request, isStale: false, known =>
-        known.Tokens.ContainsKey(accessor)
+    private Task<Answer> DeleteAsync(ApiRequest request, string accessor) =>
+        calls.WithKnownAsync(request, isStale: false, known => known.Tokens.ContainsKey(accessor)
             ? WriteAsync(request, [Removal(accessor), _deleted], static _ => Done)
             : ApiCalls.BadRequest($"Cannot delete nonexistent tokens: {UserText.Bare(accessor)}"));
 }

@@ -53,9 +53,10 @@ internal sealed record TokenRequest(
         }
 
         DateTimeOffset? end = End ?? (Ttl == Duration.Zero ? null : now + Ttl.ToTimeSpan());
+        bool isManagement = Type is "management";
         return before is null
-            ? new(AccessSettings.HashOf(secret), Name, Type is "management", Policies, IsGlobal, now, end) { TtlNanos = Ttl.Nanos }
-            : before with { Name = Name, IsManagement = Type is "management", Policies = Policies };
+            ? new(AccessSettings.HashOf(secret), Name, isManagement, Policies, IsGlobal, now, end) { TtlNanos = Ttl.Nanos }
+            : before with { Name = Name, IsManagement = isManagement, Policies = Policies };
     }
 
     // Go's clients send the zero time for none.

@@ -66,9 +66,7 @@ internal static class ViewWriter
             view = view with
             {
                 Zone = settings is null ? "" : ServerTraits.ZoneOf(state.Server, settings),
-                Cause = settings is null || word!.State.Find(word.State.Leader)?.Stats is not { } end
-                    ? ""
-                    : AutopilotEngine.Judge(state.Server.NodeStatus, state.Stats, end.LastTerm, end.LastIndex, settings).ToString(),
+                Cause = settings is null ? "" : CauseOf(state, word!.State, settings),
                 IsReadReplica = ServerTraits.IsReadReplica(state.Server),
                 Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
 
@@ -86,6 +84,11 @@ internal static class ViewWriter
             Outlook = why.Outlook,
         };
     }
+
+    private static string CauseOf(AutopilotServerState server, AutopilotState all, AutopilotConfig settings) =>
+        all.Find(all.Leader)?.Stats is { } end
+            ? AutopilotEngine.Judge(server.Server.NodeStatus, server.Stats, end.LastTerm, end.LastIndex, settings).ToString()
+            : "";
 
     // Without the region, which is that of the asked server. A name may have dots of its own.
     private static string NameOf(string node, AgentReply agent, ServerId id)

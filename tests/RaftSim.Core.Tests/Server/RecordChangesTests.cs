@@ -52,5 +52,6 @@ public sealed class RecordChangesTests
         _table.Read(RecordMap.From(RecordMap.To(new GetRecordsRequest("a/") { Known = new(known), OnlyChanges = true })))));
 
     private void Write(string name, bool isDeleted = false) => _table.Apply(
-        new([isDeleted ? new(name, null) : new(name, new byte[1])]) { Id = default, Time = default }, new(_table.Index.Value + 1));
+        new([isDeleted ? new(name, null) : new(name, new byte[1])]) { Id = default, Time = default },
+        new(_table.Index.Value + 1));
 }

@@ -44,7 +44,7 @@ public sealed class KestrelTests : IAsyncLifetime
     [InlineData("get " + ConfigPath, "404 Not Found", TextType, "Invalid method")]
     [InlineData("OPTIONS *", "404 Not Found", null, "")]
     [InlineData("GET /nowhere", "404 Not Found", null, "")]
-    [InlineData("GET /?q=%zz;+", "307 Temporary Redirect", "Location: /ui/?q=%zz;+", "")]
+    [InlineData("GET /?q=%zz;+", "307 Temporary Redirect", "Location: ui/?q=%zz;+", "")]
     public async Task Reply_has_the_documented_headers_and_no_other(
         string request, string status, string? header, string body)
     {

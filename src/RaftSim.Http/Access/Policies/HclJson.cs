@@ -10,7 +10,7 @@ internal static class HclJson
 {
     private static readonly JsonDocumentOptions _options = new() { AllowTrailingCommas = true, MaxDepth = HclItem.DepthMax };
 
-    /// <summary>Reads a text that starts with a brace. Throws <see cref="FormatException"/> with the line if it is invalid.</summary>
+    /// <summary>Reads a text that starts with a brace. Throws <see cref="FormatException"/> if it is invalid.</summary>
     public static IReadOnlyList<HclItem> Read(string text)
     {
         try
@@ -20,8 +20,8 @@ internal static class HclJson
         }
         catch (JsonException e)
         {
-            throw new FormatException(
-                $"line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}: expected JSON of at most {HclItem.DepthMax} levels", e);
+            string place = $"line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}";
+            throw new FormatException($"{place}: expected JSON without comments, of at most {HclItem.DepthMax} levels", e);
         }
     }
 

@@ -76,7 +76,7 @@ export function costOfSettings(now, before, after) {
   const costs = costOfStrictness(now, before, after);
   const [waited, waits] = [before, after].map(settings => millisecondsOf(settings.ServerStabilizationTime));
   if (waits < waited) {
-    costs.push(`A server gets a vote after it has been healthy for only ${after.ServerStabilizationTime}, even if it fails often.`);
+    costs.push(`A server gets a vote after only ${after.ServerStabilizationTime} of health, even if it fails often.`);
   } else if (waits > waited && waits > StabilizationLong) {
     costs.push(`A new or returning server waits ${after.ServerStabilizationTime} for its vote. Until then it replaces no voter.`);
   }
@@ -95,7 +95,8 @@ function costOfStrictness(now, before, after) {
   const costs = [], silence = millisecondsOf(after.LastContactThreshold);
   if (silence < millisecondsOf(before.LastContactThreshold)) {
     const late = followers.filter(server => server.Contact > silence);
-    costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, even if it runs. `
+    costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, `
+      + "even if it runs. "
       + (late.length > 0 ? `That would now be true of ${names(late)}.` : `The default is ${UsualContact}ms.`));
   }
   if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {

@@ -114,14 +114,15 @@ function judgeLed(now, time, voters) {
         advice: "" };
 }
 
+// The leader's word counts first: this server may not hear one that the leader hears.
 function causeOf(server) {
-  if (!server.Answers || server.Cause === "NotAlive") {
-    return "down";
-  }
   if (server.Cause === "LastContactTooOld") {
     return server.Contact <= UsualContact ? "threshold" : "slow";
   }
-  return server.Cause === "TooFarBehind" ? "behind" : "other";
+  if (server.Cause === "TooFarBehind") {
+    return "behind";
+  }
+  return server.Cause === "NotAlive" || !server.Answers ? "down" : "other";
 }
 
 const Advice = {

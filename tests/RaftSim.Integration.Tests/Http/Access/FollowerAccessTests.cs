@@ -15,11 +15,12 @@ public sealed class FollowerAccessTests
     public async Task A_large_policy_is_stored_or_refused(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        string rules = string.Concat(Enumerable.Repeat(Reads.Replace("operator", "namespace \"a\"", StringComparison.Ordinal), 26_000));
+        string rules = string.Concat(Enumerable.Repeat("namespace \"a\" { policy = \"read\" }", 26_000));
         foreach (LocalServer server in cluster.Servers)
         {
             await using GuardedApi api = await OfAsync(server);
-            await Quick.UntilAsync(cluster, async () => await api.PutPolicyAsync("big", rules) is { Status: not 500 } r ? r : null);
+            await Quick.UntilAsync(cluster, async () =>
+                await api.PutPolicyAsync("big", rules) is { Status: not 500 } reply ? reply : null);
             Assert.Equal(rules, TextOf(await api.GetAsync("policy/big"), "Rules"));
 
             Reply refused = await api.PutPolicyAsync("big", Reads.PadRight(1_048_540));
@@ -38,7 +39,9 @@ public sealed class FollowerAccessTests
         foreach (LocalServer server in followers)
         {
             await Quick.UntilAsync(cluster, async () =>
-                await server.RequestAsync(new GetRecordsRequest("", Stale: true)) is RecordsReply { Records: [_, ..] } r ? r : null);
+                (await server.RequestAsync(new GetRecordsRequest("", Stale: true)) as RecordsReply)?.Records is [var one, ..]
+                    ? one
+                    : null);
         }
 
         Array.ForEach(followers, static server => server.CutOff());

@@ -49,7 +49,8 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
     /// <summary>Creates a client token.</summary>
     public async Task<(string Accessor, string Secret)> NewTokenAsync(string policy = "ops", string ttl = "", string name = "")
     {
-        Reply reply = await PutAsync("token", new { Name = name, Type = "client", Policies = (string[])[policy], ExpirationTTL = ttl });
+        Reply reply = await PutAsync(
+            "token", new { Name = name, Type = "client", Policies = (string[])[policy], ExpirationTTL = ttl });
         Assert.True(reply.Status == 200, reply.Text);
         return (TextOf(reply, "AccessorID"), TextOf(reply, "SecretID"));
     }

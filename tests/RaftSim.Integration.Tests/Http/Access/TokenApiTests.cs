@@ -61,7 +61,10 @@ public sealed class TokenApiTests
         (string accessor, string secret) = await api.NewTokenAsync();
         (string other, string expired) = await api.NewTokenAsync(ttl: "1ns");
         string[] paths =
-            ["token/self", "token/" + accessor, "token/" + other, "tokens", "policies", "policy/self", "policy/ops", "policy/other"];
+        [
+            "token/self", "token/" + accessor, "token/" + other, "tokens",
+            "policies", "policy/self", "policy/ops", "policy/other",
+        ];
 
         Assert.Equal("200 200 403 403 200 200 200 403", await StatusesAsync(secret));
         Assert.Equal("200 403 403 403 200 403 403 403", await StatusesAsync(""));
@@ -109,7 +112,7 @@ public sealed class TokenApiTests
     [InlineData(true)]
     public async Task A_list_waits_for_its_next_change(bool isWrapped)
     {
-        await using GuardedApi api = await AloneAsync(server => isWrapped ? new WatchedServer(server, (_, reply) => reply) : server);
+        await using GuardedApi api = await AloneAsync(isWrapped ? server => new WatchedServer(server, (_, reply) => reply) : null);
         string index = (await api.PutPolicyAsync("ops")).Header("X-Nomad-Index")!;
         Task<Reply> policies = api.GetAsync($"policies?index={index}");
         await api.NewTokenAsync();
