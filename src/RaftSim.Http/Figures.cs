@@ -50,6 +50,7 @@ internal sealed record Figures(
         IEnumerable<double> contacts = (state?.Servers ?? [])
             .Where(server => server.Server.Id != status.Self && server.Stats.LastContact >= Duration.Zero)
             .Select(static server => server.Stats.LastContact.Nanos / 1e6);
-        return new Figures(gauges, status.Applied.Value, [.. contacts]);
+        ulong replayed = Math.Min(status.Applied.Value, agent.RecoveredThrough.Value);
+        return new Figures(gauges, status.Applied.Value - replayed, [.. contacts]);
     }
 }

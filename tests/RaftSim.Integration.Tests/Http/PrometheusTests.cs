@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
@@ -8,6 +9,32 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class PrometheusTests
 {
     private const string Path = "/v1/metrics?format=prometheus";
+
+    // Goal: after a restart, the counter of applied entries begins again. It does not count the log that is replayed, which
+    // would look like a burst of writes. A stopped server has no value.
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task A_replayed_log_is_not_counted(string engine)
+    {
+        const int Writes = 20;
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            servers: 1, folder.Path, new LoopbackHub(), _ => new SumMachine(), engine: engine);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using ApiServer api = await ApiServer.StartAsync(server);
+        await Task.WhenAll(Enumerable.Range(0, Writes).Select(_ => server.RequestAsync(SumMachine.Add(1))))
+            .WaitAsync(Quick.SafetyNet);
+        Assert.True(await AppliedAsync(api) >= Writes);
+
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Null(await AppliedAsync(api));
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+
+        Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
+    }
 
     // Goal: each metric is declared with its kind.
     [Fact]
@@ -37,4 +64,9 @@ public sealed class PrometheusTests
         Assert.Contains(
             """raftsim_escaped{server="a\"b\\c\nd\\u000d\\u001b[2J"} 1""", (await api.SendAsync("GET", Path)).Text.Split('\n'));
     }
+
+    private static async Task<double?> AppliedAsync(ApiServer api) => (await api.SendAsync("GET", Path)).Text.Split('\n')
+        .Where(line => line.StartsWith("nomad_raft_apply ", StringComparison.Ordinal))
+        .Select(double? (line) => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture))
+        .SingleOrDefault();
 }
