@@ -32,26 +32,27 @@ internal sealed record ApiCertificates(
             throw new UsageException($"{ServerName.Source} \"{ServerName.Value}\": must be a host name");
         }
 
-        string name = ServerName?.Value ?? host;
         TlsTrust? trust = LoadTrust(folder);
         return new()
         {
-            TargetHost = name,
+            TargetHost = ServerName?.Value ?? host,
             ClientCertificateContext = LoadOwn(folder),
             CertificateChainPolicy = trust is null && !SkipsCheck ? null : TlsTrust.NewPolicy(),
-            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                !SkipsCheck && WhyNot(certificate as X509Certificate2, chain, errors) is { } reason
+            RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
+                !SkipsCheck && WhyNot((SslStream)connection, certificate as X509Certificate2, chain, errors) is { } reason
                     ? throw new AuthenticationException(reason)
                     : true,
         };
 
-        string? WhyNot(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+        string? WhyNot(SslStream connection, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
         {
             if (certificate is null || chain is null)
             {
                 return "it has no certificate";
             }
 
+            // The other side may also be a proxy with TLS of its own.
+            string name = ServerName?.Value ?? connection.TargetHostName;
             string? untrusted = trust is null
                 ? WhyNotBySystem(chain, errors)
                 : trust.WhyNot(certificate, chain.ChainPolicy.ExtraStore, TlsChain.ServerAuthentication, time.GetUtcNow());

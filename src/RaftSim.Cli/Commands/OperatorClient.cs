@@ -229,10 +229,9 @@ internal sealed class OperatorClient : IDisposable
             $"{Address} cannot be reached: TLS failed: {cause.GetBaseException().Message}",
 
         // With TLS 1.3, a server checks the client after the client has completed the handshake.
-        HttpRequestException { InnerException: IOException cause }
+        HttpRequestException { InnerException: IOException }
             when Address.StartsWith("https", StringComparison.OrdinalIgnoreCase) =>
-            $"{Address} has closed the connection ({cause.GetBaseException().Message.TrimEnd('.')}); "
-                + $"it may require a -client-cert from its authority{_advice}",
+            $"{Address} has closed the connection; it may require a -client-cert from an authority that it trusts{_advice}",
         HttpRequestException => $"{Address} cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{_advice}",
         _ => null,
     };

@@ -66,11 +66,11 @@ internal sealed class TlsFiles
             return;
         }
 
-        X509Certificate2Collection others = [.. all!.Skip(1)];
         Context = Use(nameof(options.CertFile), options.CertFile, _ =>
         {
-            SslStreamCertificateContext context = SslStreamCertificateContext.Create(certificate!, others, offline: true);
-            CheckChain(options, region, context, others);
+            SslStreamCertificateContext context =
+                SslStreamCertificateContext.Create(certificate!, [.. all!.Skip(1)], offline: true);
+            CheckChain(options, region, context);
             return TlsTrial.WhyUnusable(context) is { } reason
                 ? throw new CryptographicException($"must have a key and a signature that this system's TLS accepts: {reason}")
                 : context;
@@ -97,12 +97,12 @@ internal sealed class TlsFiles
         return null;
     }
 
-    // The checks that other servers make, except for the time: the log warns of certificates that expire, and a server must be
-    // able to start with them, to answer at least.
-    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext own, X509Certificate2Collection others)
+    // The checks that other servers make of what this one sends, except for the time: the log warns of certificates that
+    // expire, and a server must be able to start with them, to answer at least.
+    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext own)
     {
         X509Certificate2 certificate = own.TargetCertificate;
-        TlsChain? signed = Trust.ChainsOf(certificate, others)
+        TlsChain? signed = Trust.ChainsOf(certificate, [.. own.IntermediateCertificates])
             .OrderBy(static chain => (chain.WhyBroken() ?? WhyNotForBoth(chain)) is not null)
             .ThenByDescending(static chain => chain.Shortest.To)
             .FirstOrDefault();

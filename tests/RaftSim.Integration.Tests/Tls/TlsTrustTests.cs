@@ -102,6 +102,25 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains($"TLS failed: {reason}", line, StringComparison.Ordinal);
     }
 
+    // Goal: a server refuses a client whose authority only has the name of a trusted one, and the command says why.
+    [Fact]
+    public async Task A_client_of_a_namesake_is_refused()
+    {
+        using TestAuthority namesake = new("middle", _root);
+        TlsOptions client = namesake.Issue();
+        await File.AppendAllTextAsync(client.CertFile, await File.ReadAllTextAsync(namesake.CaFile));
+        TlsOptions options = _middle.Issue();
+        options.VerifyHttpsClient = true;
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using WebApplication api = await ServeAsync(certificates);
+
+        string line = await InProcess.FailAsync(
+            _root.PathOf(""), null, "server", "members", "-address", api.Urls.Single(), "-ca-cert", _middle.CaFile,
+            "-client-cert", client.CertFile, "-client-key", client.KeyFile);
+
+        Assert.Contains("it may require a -client-cert", line, StringComparison.Ordinal);
+    }
+
     // Goal: a server does not start with a chain that other servers would refuse because of an authority's uses.
     [Fact]
     public void An_authority_for_servers_only_is_refused_at_the_start()
