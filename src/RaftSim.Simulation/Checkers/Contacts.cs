@@ -68,6 +68,18 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
         _ears[server].Hear(sight.Incarnation, (disk, address), from, sight.Now);
     }
 
+    /// <summary>Records the servers that a leader has added. Each has as long to answer as if it had just done so.</summary>
+    public void NoteAdmissions(int leader, Configuration before, Configuration now)
+    {
+        foreach (ConfiguredServer server in ReferenceEquals(before, now) ? [] : now.Servers)
+        {
+            if (!before.Contains(server.Id))
+            {
+                Heard(leader, server.Id, server.Disk, server.Address);
+            }
+        }
+    }
+
     /// <summary>Records that a server leads a term.</summary>
     public void Leads(int server, Term term)
     {

@@ -71,6 +71,10 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
             contacts.Leads(observation.Server, observation.Now.Term);
             _leading[observation.Server] = new Reign(_steps) { Kept = observation.KeptBefore };
         }
+        else if (observation.Now.Role == RaftRole.Leader)
+        {
+            contacts.NoteAdmissions(observation.Server, observation.Before.Configuration, observation.Now.Configuration);
+        }
 
         Look(observation.Server, observation.Now, observation.Log);
         if (observation.Now.Role == RaftRole.Leader)

@@ -79,6 +79,10 @@ public sealed class PinnedSeedTests
     [Fact]
     public void A_restore_may_be_answered_late() => SimWorld.Swarm(1720009761).Run(Duration.Seconds(60)).RequireSuccess();
 
+    // Goal: no false alarm when a state shows a server as alive that was just admitted and has not answered yet.
+    [Fact]
+    public void A_newcomer_has_time_to_answer() => SimWorld.Swarm(1800000005).Run(Duration.Seconds(60)).RequireSuccess();
+
     // Goal: the four first servers form no second cluster when they lose their disks after newer servers have taken over.
     [Fact]
     public void The_first_servers_form_only_one_cluster() =>
