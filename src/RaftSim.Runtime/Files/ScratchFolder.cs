@@ -5,8 +5,8 @@ internal sealed class ScratchFolder
 {
     private string? _path;
 
-    /// <summary>The path of the folder.</summary>
-    public string Path => _path ??= Directory.CreateTempSubdirectory("raftsim-").FullName;
+    /// <summary>The path of the folder. Throws <see cref="IOException"/> if it cannot be created.</summary>
+    public string Path => _path ??= Create();
 
     /// <summary>Deletes the folder with its content.</summary>
     public void Delete()
@@ -15,6 +15,19 @@ internal sealed class ScratchFolder
         {
             _path = null;
             Directory.Delete(path, recursive: true);
+        }
+    }
+
+    private static string Create()
+    {
+        try
+        {
+            return Directory.CreateTempSubdirectory("raftsim-").FullName;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException(
+                $"no folder can be created in {System.IO.Path.GetTempPath()}: give a data folder, or set TMPDIR. {e.Message}", e);
         }
     }
 }

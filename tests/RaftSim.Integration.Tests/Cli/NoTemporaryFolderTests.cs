@@ -38,6 +38,16 @@ public sealed class NoTemporaryFolderTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder.Path, "raftsim-*", SearchOption.AllDirectories));
     }
 
+    // Goal: an engine that needs files says what to do when there is no place for them.
+    [Fact]
+    public async Task An_engine_without_any_folder_names_the_cause()
+    {
+        await using ChildServer server = Start(
+            "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", "dotnext", "--ephemeral");
+        await server.Error.WaitForAsync("missing" + Path.DirectorySeparatorChar + ": give a data folder, or set TMPDIR.");
+        Assert.Equal(1, await server.EndAsync());
+    }
+
     // A folder that does not exist stops the superuser, too.
     private ChildServer Start(params string[] args)
     {
