@@ -58,6 +58,9 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// <summary>Flushes DotNext's log, and makes it begin another round even if there is nothing to flush.</summary>
     public Func<CancellationToken, Task> Flush { get; set; } = static _ => Task.CompletedTask;
 
+    /// <summary>The end of the snapshot from which the server started.</summary>
+    public LogPosition Start { get; private set; }
+
     /// <summary>The snapshot that the leader wants this server to install; <see langword="null"/> for none.</summary>
     public LogPosition? Wanted
     {
@@ -91,6 +94,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// <summary>Sets the snapshot from which the server starts, if there is one.</summary>
     public void StartFrom(LogPosition snapshot)
     {
+        Start = snapshot;
         if (snapshot.Index > LogIndex.Zero)
         {
             _published = _stored = new SnapshotEnd(snapshot);

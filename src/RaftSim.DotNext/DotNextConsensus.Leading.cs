@@ -1,5 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftSim.Raft;
-using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
@@ -9,30 +9,21 @@ internal sealed partial class DotNextConsensus
     // The payload of an entry that only proves that a leader has committed one.
     private static readonly byte[] _noop = [0];
 
-    private readonly Duration _beat = Duration.Milliseconds(50);
-    private readonly Lock _reading = new();
-    private readonly List<ulong> _readsConfirmed = [];
-    private List<ulong> _readsWaiting = [];
-    private ReadReady[] _readsReady = [];
-    private bool _isReading;
-    private bool _isOfferDue;
-    private LogPosition? _offered;
-    private MonoTime _beatAt;
-    private Term _leadsIn;
-    private Term _committedIn;
-    private ServerId _caller;
-    private ServerAddress _callerAddress;
-    private MonoTime _transferUntil = MonoTime.Never;
-    private MonoTime _standsByUntil = MonoTime.Never;
+    private Leadership? _leadership;
+    private MonoTime? _ledAt;
+
+    // The term of the leader that has asked this server to stand by, and the time at which that ends without a new leader.
+    private (Term Term, MonoTime Until)? _standBy;
 
     /// <inheritdoc/>
-    public bool HasCommittedThisTerm => Leads && _committedIn == _leadsIn;
-
-    // While the first cluster forms, its only member leads for DotNext, but not for the server.
-    private bool Leads => _leadsIn != Term.Zero && _isFormed;
+    public bool HasCommittedThisTerm => Leads && _leadership.HasCommitted;
 
     /// <inheritdoc/>
-    public ServerId TransferTarget { get; private set; }
+    public ServerId TransferTarget => _leadership is { Transfer: var (target, until) } && _now < until ? target : default;
+
+    // Until the first configuration is in the log, DotNext's leader does not lead for the server.
+    [MemberNotNullWhen(true, nameof(_leadership))]
+    private bool Leads => _leadership is not null && _settledIndex > _firstIndex;
 
     /// <inheritdoc/>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, MonoTime now)
@@ -70,16 +61,7 @@ internal sealed partial class DotNextConsensus
             return ProposeResult.NoCommitThisTerm;
         }
 
-        lock (_reading)
-        {
-            _readsWaiting.Add(context);
-            if (!_isReading)
-            {
-                _isReading = true;
-                _ = ReadAsync(_node!);
-            }
-        }
-
+        _leadership.AddRead(context);
         return ProposeResult.Accepted;
     }
 
@@ -112,60 +94,13 @@ internal sealed partial class DotNextConsensus
         {
             if (server.Id != to && server.Id != _start.Id)
             {
-                Post(RaftMessageKind.StandBy, server.Id);
+                _messages.Add(new() { Kind = RaftMessageKind.StandBy, From = _start.Id, To = server.Id, Term = Term });
             }
         }
 
-        TransferTarget = to;
-        _transferUntil = _now + _options.ElectionTimeout + _options.ElectionTimeout;
-        StandBy();
+        _leadership.Transfer = (to, _now + (_options.ElectionTimeout * 2));
+        StandBy(Term);
         return new(ProposeResult.Accepted, default, Term, to);
-    }
-
-    /// <inheritdoc/>
-    public void Receive(in RaftMessage message, MonoTime now)
-    {
-        switch (message.Kind)
-        {
-            case RaftMessageKind.Heartbeat when _node is null:
-                Join(message.From);
-                break;
-            case RaftMessageKind.Heartbeat when _node is { IsStarted: true }:
-                _caller = message.From;
-                _messages.Add(new()
-                {
-                    Kind = RaftMessageKind.HeartbeatReply, From = _start.Id, To = message.From, Term = message.Term,
-                    Disk = message.Disk,
-                });
-                break;
-            case RaftMessageKind.HeartbeatReply:
-                _answeredAt[message.Disk] = _now;
-                break;
-            case RaftMessageKind.StandBy when _node is { IsStarted: true }:
-                StandBy();
-                break;
-        }
-    }
-
-    // The leader has called this server by its identity, so the server belongs to the cluster from now on.
-    private void Join(ServerId caller)
-    {
-        _caller = caller;
-        _callerAddress = _start.AddressOf(caller);
-        if (_callerAddress.IsNone)
-        {
-            return;
-        }
-
-        if (_writing < IsMember)
-        {
-            _writing = IsMember;
-            _toWrite.Enqueue(IsMember);
-        }
-        else if (_written >= IsMember)
-        {
-            Open();
-        }
     }
 
     private bool MayPropose(out ProposeOutcome rejected)
@@ -186,24 +121,22 @@ internal sealed partial class DotNextConsensus
 
     // The server finds its entries by index and term. So they must not go into a later term in which it leads again unnoticed.
     private LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload) =>
-        new((ulong)_node!.Append(kind, payload, _leadsIn));
-
-    private void Post(RaftMessageKind kind, ServerId to) =>
-        _messages.Add(new() { Kind = kind, From = _start.Id, To = to, Term = Term });
+        new((ulong)_node!.Append(kind, payload, _leadership!.Term));
 
     // Reads the state of DotNext's node. A node that leads has committed an entry of its term, but the servers do not
     // see DotNext's own entries. The entry appended here shows it to all of them.
     private void Look()
     {
-        if (_node is not { IsStarted: true } node)
+        if (_node is not { Name: not null } node)
         {
             return;
         }
 
+        long term = node.Term;
         bool leads;
         try
         {
-            leads = node.Leads;
+            leads = node.LeadsIn(term);
         }
         catch (Exception e)
         {
@@ -211,109 +144,57 @@ internal sealed partial class DotNextConsensus
             return;
         }
 
-        Term = new((ulong)node.Term);
-        Term leadsIn = leads ? Term : Term.Zero;
-        Leader = leads ? OwnIf(_isFormed) : LeaderAt(node.Leader);
-        if (leadsIn != _leadsIn)
+        Term = new((ulong)term);
+        if (!leads)
         {
-            _leadsIn = leadsIn;
-            _latest = null;
-            _answeredAt.Clear();
-            TransferTarget = default;
-            if (leads)
-            {
-                Append(EntryKind.Noop, _noop);
-            }
+            _leadership = null;
         }
+        else if (_leadership?.Term != Term)
+        {
+            _leadership = new Leadership(Term);
+            Append(EntryKind.Noop, _noop);
+        }
+
+        if (Leads && Leader != _start.Id)
+        {
+            // The others learn of this leader by its calls.
+            _beatAt = _now;
+        }
+
+        _ledAt = Leads ? _now : _ledAt;
+        Leader = Leads ? _start.Id : FindLeader(node);
     }
 
-    private ServerId OwnIf(bool isLeader) => isLeader ? _start.Id : default;
+    // DotNext knows its leader earlier than the leader's own server does, which would drop forwarded writes until then. The
+    // call also names a leader that was added after the configuration that this server knows.
+    private ServerId FindLeader(DotNextNode node) =>
+        _leaderCall is var (caller, term, at) && term == Term && (node.HasLeader || _now - at <= _options.ElectionTimeout)
+            ? caller
+            : default;
 
-    private ServerId LeaderAt(ServerAddress address)
-    {
-        if (_committedConfigurationIndex == LogIndex.Zero)
-        {
-            // A server that has just joined does not know the configuration yet, only the server that called it.
-            return _caller;
-        }
-
-        foreach (ConfiguredServer server in _committedConfiguration.Servers)
-        {
-            if (server.Address == address && server.Id != _start.Id)
-            {
-                return server.Id;
-            }
-        }
-
-        return default;
-    }
-
-    private void Beat()
-    {
-        if (_node is not { IsStarted: true } node)
-        {
-            return;
-        }
-
-        if (node.FindFault() is { } fault)
-        {
-            _services.Fail(new ServerFailedException($"the log of DotNext has failed: {fault.Message}", fault));
-            return;
-        }
-
-        if (_leadsIn != Term.Zero)
-        {
-            foreach (ConfiguredServer server in Configuration.Servers)
-            {
-                if (server.Id != _start.Id)
-                {
-                    Post(RaftMessageKind.Heartbeat, server.Id);
-                }
-            }
-
-            Reconcile(node);
-        }
-
-        if (_now >= _transferUntil)
-        {
-            _transferUntil = MonoTime.Never;
-            TransferTarget = default;
-        }
-
-        bool hasNewLeader = !Leader.IsNone && Term > _stoodByIn;
-        if (_now >= _standsByUntil || hasNewLeader)
-        {
-            _standsByUntil = MonoTime.Never;
-        }
-
-        if (_standsByUntil == MonoTime.Never && node.StandsByInVain)
-        {
-            _ = TryAsync(node.ReturnAsync);
-        }
-    }
-
-    private Term _stoodByIn;
+    // The node hears the leader on threads of its own, possibly later than the time of this call.
+    private MonoTime? LeaderContact() =>
+        _node?.HeardLeaderAt is { } heard && !(heard < _ledAt) && !Leads ? MonoTime.Min(heard, _now) : _ledAt;
 
     // Standing by ends after a while, even if the server that asked for it has failed.
-    private void StandBy()
+    private void StandBy(Term term)
     {
-        _stoodByIn = Term;
-        _standsByUntil = _now + (_options.ElectionTimeout * 3);
-        _ = TryAsync(_node!.StandByAsync);
+        _standBy = (term, _now + (_options.ElectionTimeout * 3));
+        _ = _node!.SetStandByAsync(true);
     }
 
-    private async Task TryAsync(Func<Task> action)
+    private void FollowStandBy(DotNextNode node)
     {
-        try
+        if (_standBy is var (term, until) && (_now >= until || (Term > term && !Leader.IsNone)))
         {
-            await action().ConfigureAwait(false);
-        }
-        catch (Exception e) when (DotNextNode.IsExpected(e))
-        {
-            // The next beat tries again if this is still needed.
+            _standBy = null;
         }
 
-        _services.Wake();
+        bool standsBy = _standBy is not null || (_leadership is null && !MayCampaign(node));
+        if (standsBy != node.StandsBy)
+        {
+            _ = node.SetStandByAsync(standsBy);
+        }
     }
 
     // Returns the voter with the longest log among those that answer.
@@ -322,7 +203,7 @@ internal sealed partial class DotNextConsensus
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Id != _start.Id && _node!.ContactOf(server.Address) is { AnsweredAt: { } answered } contact
+            if (ContactOf(server) is { AnsweredAt: { } answered } contact
                 && _now - answered <= _options.ElectionTimeout && contact.Match > best.Match)
             {
                 best = (server.Id, contact.Match);
@@ -330,66 +211,5 @@ internal sealed partial class DotNextConsensus
         }
 
         return best.Id;
-    }
-
-    // Confirms all reads that wait at the beginning of a round together.
-    private async Task ReadAsync(DotNextNode node)
-    {
-        while (true)
-        {
-            List<ulong> reads;
-            lock (_reading)
-            {
-                reads = _readsWaiting;
-                _readsWaiting = [];
-                _isReading = reads.Count > 0;
-            }
-
-            if (reads.Count == 0)
-            {
-                return;
-            }
-
-            try
-            {
-                await node.ConfirmReadAsync().ConfigureAwait(false);
-                lock (_reading)
-                {
-                    _readsConfirmed.AddRange(reads);
-                }
-
-                _services.Wake();
-            }
-            catch (Exception e) when (DotNextNode.IsExpected(e))
-            {
-                // Either leadership was lost, and the server asks the next leader, or the node is stopping.
-            }
-        }
-    }
-
-    // Must run before the committed entries are taken, so that those include everything that a confirmed read has to
-    // show.
-    private void TakeReads()
-    {
-        lock (_reading)
-        {
-            _readsReady = [.. _readsConfirmed.Select(read => new ReadReady(read, _handedOut))];
-            _readsConfirmed.Clear();
-        }
-    }
-
-    private SnapshotOffer? TakeOffer()
-    {
-        // A later leader may have sent the entries instead.
-        LogPosition? wanted = _node?.Entries.Wanted is { } snapshot && snapshot.Index > _handedOut ? snapshot : null;
-        bool isDue = _isOfferDue || wanted != _offered;
-        _isOfferDue = false;
-        if (!isDue || Leader.IsNone)
-        {
-            return null;
-        }
-
-        _offered = wanted;
-        return wanted is { } last ? new SnapshotOffer(Leader, last) : null;
     }
 }

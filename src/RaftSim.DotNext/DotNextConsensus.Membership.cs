@@ -1,41 +1,35 @@
 using RaftSim.Raft;
-using RaftSim.Wire;
 
 namespace RaftSim.DotNext;
 
 // The configuration lists the intended servers with their ids and data folders, and is an entry of the log. DotNext
-// knows its members only by address, so the leader adds and removes members until they match the configuration.
+// knows its members only by name, so the leader adds and removes members until they match the configuration. A new
+// server is listed without a vote until it is a member, so the configuration never promises more than the cluster can survive.
 internal sealed partial class DotNextConsensus
 {
     private static readonly Duration _memberRetry = Duration.Milliseconds(200);
 
     // The terms of the latest configurations, by index.
     private readonly SortedDictionary<LogIndex, Term> _configurationTerms = [];
-    private volatile Configuration _committedConfiguration = Configuration.Empty;
-    private LogIndex _committedConfigurationIndex;
-    private (LogIndex Index, Configuration Configuration)? _latest;
 
-    // When the server with each data folder last answered this leader, which proves that its node runs.
-    private readonly Dictionary<DiskId, MonoTime> _answeredAt = [];
-    private Task _changing = Task.CompletedTask;
-    private MonoTime _changeAfter;
-    private volatile bool _hasChanged;
+    // The servers of all configurations so far, by name. One that has left still counts until DotNext has removed it.
+    private readonly Dictionary<string, ConfiguredServer> _named = new(StringComparer.Ordinal);
+    private NamedConfiguration _settled = NamedConfiguration.Empty;
+    private LogIndex _settledIndex;
 
-    // The first servers are added one by one. Until all of them are members, the cluster accepts no requests. Otherwise
-    // entries would be on fewer disks than a later majority has, and the cluster could lose fewer servers than its
-    // operator expects.
-    private bool _isFormed;
-    private MonoTime? _formingSince;
-    private MonoTime _changedAt;
+    // The name of this server in the latest configuration that has it.
+    private string? _name;
 
     /// <inheritdoc/>
-    public Configuration Configuration => _latest?.Configuration ?? _committedConfiguration;
+    public Configuration Configuration => _leadership?.Latest?.Configuration ?? _settled.Configuration;
 
     /// <inheritdoc/>
-    public LogIndex ConfigurationIndex => _latest?.Index ?? _committedConfigurationIndex;
+    public LogIndex ConfigurationIndex => _leadership?.Latest?.Index ?? _settledIndex;
 
     /// <inheritdoc/>
-    public Configuration SettledConfiguration => _committedConfiguration;
+    public Configuration SettledConfiguration => _settled.Configuration;
+
+    private bool IsAllVoting => _settled.Configuration.VoterCount == _settled.Servers.Count;
 
     /// <inheritdoc/>
     public ProposeOutcome ChangeConfiguration(in ConfigurationChange change, MonoTime now)
@@ -50,7 +44,7 @@ internal sealed partial class DotNextConsensus
             return new(ProposeResult.NoCommitThisTerm, default, Term, change.Server);
         }
 
-        if (_latest is not null || !IsReconciled(_node!, change))
+        if (_leadership!.Appended > _settledIndex || !IsReconciled(_node!, change))
         {
             return new(ProposeResult.ChangePending, default, Term, change.Server);
         }
@@ -67,14 +61,13 @@ internal sealed partial class DotNextConsensus
             return new(result, default, Term, change.Server);
         }
 
-        changed = AllVoting(changed);
-        LogIndex index = Append(EntryKind.Configuration, WireCodec.Configurations.Encode(changed));
+        LogIndex index = AppendConfiguration(changed);
         if (index == LogIndex.Zero)
         {
             return new(ProposeResult.NotLeader, default, Term, Leader);
         }
 
-        _latest = (index, changed);
+        _leadership.Latest = (index, changed);
         return new(ProposeResult.Accepted, index, Term, default);
     }
 
@@ -88,7 +81,7 @@ internal sealed partial class DotNextConsensus
         List<ProgressStatus> all = [];
         foreach (ConfiguredServer server in Leads ? Configuration.Servers : [])
         {
-            if (server.Id != _start.Id && _node!.ContactOf(server.Address) is { } contact)
+            if (ContactOf(server) is { } contact)
             {
                 LogIndex match = new((ulong)contact.Match);
                 all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, contact.AnsweredAt));
@@ -106,11 +99,27 @@ internal sealed partial class DotNextConsensus
             GivenUp = configuration.GivenUp,
         };
 
-    private void Adopt(LogIndex index, Term term, Configuration configuration)
+    private MemberContact? ContactOf(in ConfiguredServer server) =>
+        server.Id != _start.Id && _settled.NameOf(server.Disk) is { } name ? _node!.ContactOf(name) : null;
+
+    private LogIndex AppendConfiguration(Configuration next) =>
+        _leadership!.Appended = Append(EntryKind.Configuration, _settled.Next(next).Payload);
+
+    private void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
     {
-        _committedConfiguration = configuration;
-        _committedConfigurationIndex = index;
-        _latest = _latest?.Index <= index ? null : _latest;
+        _settled = NamedConfiguration.Decode(payload);
+        _settledIndex = index;
+        _name = _settled.NameOf(_start.Disk) ?? _name;
+        foreach ((string name, ConfiguredServer server) in _settled.Servers)
+        {
+            _named[name] = server;
+        }
+
+        if (_leadership?.Latest?.Index <= index)
+        {
+            _leadership.Latest = null;
+        }
+
         _configurationTerms[index] = term;
         if (_configurationTerms.Count > 64)
         {
@@ -118,123 +127,80 @@ internal sealed partial class DotNextConsensus
         }
     }
 
-    // Any thread may call this.
-    private DiskId DiskAt(ServerAddress address)
+    // The server decides from which address a configured server counts, by the same rules as with the built-in engine.
+    private void PublishRoutes(DotNextNode node)
     {
-        foreach (ConfiguredServer server in _committedConfiguration.Servers)
+        List<Route> routes = [];
+        foreach (string name in _settled.Names.Union(node.MemberNames, StringComparer.Ordinal))
         {
-            if (server.Address == address)
+            if (_named.TryGetValue(name, out ConfiguredServer server))
             {
-                return server.Disk;
+                bool isConfigured = Configuration.TryFind(server.Id, out ConfiguredServer current) && current.Disk == server.Disk;
+                routes.Add(new(name, server.Disk, isConfigured ? _start.AddressOf(server.Id) : server.Address));
             }
         }
 
-        return default;
+        bool hasMoved = _name is not null && !_named[_name].Address.IsSameAs(_services.Address);
+        node.Connections.Routes = new(routes, hasMoved ? _services.Address : default);
     }
 
     // A server that failed before DotNext added it as a member can still be removed.
-    private bool IsReconciled(DotNextNode node, in ConfigurationChange change) => NextStep(node) is not { } step
-        || (step.Adds && change.Kind == ConfigurationChangeKind.Remove
-            && _committedConfiguration.TryFind(change.Server, out ConfiguredServer server) && server.Address == step.Address);
+    private bool IsReconciled(DotNextNode node, in ConfigurationChange change) => NextStep(node) is { } step
+        ? step.Adds && change.Kind == ConfigurationChangeKind.Remove && _settled.Find(step.Name).Id == change.Server
+        : IsAllVoting;
 
     // Removals come first: a server with an emptied folder comes back at the same address, and must not count as its
     // former self.
-    private (ServerAddress Address, bool Adds)? NextStep(DotNextNode node)
+    private (string Name, bool Adds)? NextStep(DotNextNode node)
     {
-        IReadOnlyList<ServerAddress> members = node.Members;
-        foreach (ServerAddress member in members)
+        IReadOnlyList<string> members = node.MemberNames;
+        if (members.Except(_settled.Names, StringComparer.Ordinal).FirstOrDefault() is { } gone)
         {
-            if (DiskAt(member).IsNone)
-            {
-                return (member, false);
-            }
+            return (gone, false);
         }
 
-        foreach (ConfiguredServer server in _committedConfiguration.Servers)
-        {
-            if (!members.Contains(server.Address))
-            {
-                return (server.Address, true);
-            }
-        }
-
-        return null;
+        return _settled.Names.Except(members, StringComparer.Ordinal).FirstOrDefault() is { } added ? (added, true) : null;
     }
 
     private void Reconcile(DotNextNode node)
     {
-        if (_committedConfigurationIndex == LogIndex.Zero)
-        {
-            WriteFirst();
-            return;
-        }
-
-        FinishForming(node.Members);
-        bool isWaiting = !_changing.IsCompleted || (_now < _changeAfter && !_hasChanged);
-        if (isWaiting || _latest is not null || NextStep(node) is not { } step)
+        // Before an entry of its term, the leader may not have seen the latest configuration.
+        if (_leadership is not { HasCommitted: true, Change.IsCompleted: true } leadership || leadership.Appended > _settledIndex
+            || (!leadership.Change.Result && _now < leadership.RetryChangeAt))
         {
             return;
         }
 
-        if (step.Adds && !_answeredAt.ContainsKey(DiskAt(step.Address)))
+        if (_settledIndex == _firstIndex || (!IsAllVoting && NextStep(node) is null))
         {
-            // The server has no running node yet that could answer.
-            return;
+            // A server that stores this entry also learns that the change of the members before it is committed.
+            AppendConfiguration(AllVoting(_settled.Configuration));
         }
-
-        _hasChanged = false;
-        _changeAfter = _now + _memberRetry;
-        if (!step.Adds && step.Address == _services.Address)
+        else if (BeginChange(node, leadership) is { } change)
         {
-            // Only another leader can remove this server.
-            TransferLeadership(null, _now);
-            return;
+            leadership.Change = change;
+            leadership.RetryChangeAt = _now + _memberRetry;
         }
-
-        _changing = TryAsync(() => ChangeAsync(node, step));
     }
 
-    // Waits for every server that answers, however slowly it is added, but not for one that has failed since the first
-    // contact. A member votes only for members that it knows, and learns of the last one with the next heartbeats.
-    // If the leader failed before that, the others could not elect a new one.
-    private void FinishForming(IReadOnlyList<ServerAddress> members)
+    private Task<bool>? BeginChange(DotNextNode node, Leadership leadership)
     {
-        _formingSince ??= _now;
-        if (!_changing.IsCompleted)
+        if (node.Members.Version == MemberFile.First)
         {
-            _changedAt = _now;
+            return node.RecordMembersAsync();
         }
 
-        bool isComplete = members.Count >= _committedConfiguration.VoterCount
-            && _now - _changedAt >= _options.HeartbeatInterval + _options.HeartbeatInterval;
-        bool isLate = _now - _formingSince.Value > _options.FailureTimeout;
-        _isFormed |= isComplete
-            || (isLate && members.Count >= _committedConfiguration.Quorum && !IsAnyAnswering(members));
-    }
-
-    private bool IsAnyAnswering(IReadOnlyList<ServerAddress> members)
-    {
-        foreach (ConfiguredServer server in _committedConfiguration.Servers)
+        switch (NextStep(node))
         {
-            if (!members.Contains(server.Address) && _answeredAt.TryGetValue(server.Disk, out MonoTime at)
-                && _now - at <= _options.FailureTimeout)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private void WriteFirst()
-    {
-        if (_latest is null && _start.Recovered.Entries is [{ } first, ..] && _committedIn == _leadsIn)
-        {
-            LogIndex index = Append(EntryKind.Configuration, first.Payload);
-            _latest = index == LogIndex.Zero ? null : (index, WireCodec.Configurations.Decode(first.Payload));
+            case (string name, true) when leadership.Answered.Contains(_settled.Find(name).Disk):
+                return node.AddAsync(name);
+            case (string name, false) when string.Equals(name, node.Name, StringComparison.Ordinal):
+                // Only another leader can remove this server.
+                return Task.FromResult(TransferLeadership(null, _now).IsAccepted);
+            case (string name, false):
+                return node.RemoveAsync(name);
+            default:
+                return null;
         }
     }
-
-    private async Task ChangeAsync(DotNextNode node, (ServerAddress Address, bool Adds) step) =>
-        _hasChanged = await (step.Adds ? node.AddAsync(step.Address) : node.RemoveAsync(step.Address)).ConfigureAwait(false);
 }

@@ -1,7 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
-using RaftSim.Wire;
 
 namespace RaftSim.DotNext;
 
@@ -12,11 +11,6 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
 {
-    // The server stores these values for the engine, as the term of its hard state. They mean that it belongs to a
-    // cluster, and that DotNext's own files exist.
-    private const ulong IsMember = 1;
-    private const ulong HasFiles = 2;
-
     private readonly ServerOptions _options;
     private readonly EngineServices _services;
     private readonly ConsensusStart _start;
@@ -24,12 +18,13 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     private readonly List<LogEntry> _committed = [];
     private readonly List<RaftMessage> _messages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
-    private readonly Queue<ulong> _toWrite = new();
+    private readonly Duration _beat = Duration.Milliseconds(50);
 
     private DotNextNode? _node;
     private MonoTime _now;
-    private ulong _writing;
-    private ulong _written;
+    private MonoTime _beatAt;
+    private bool _isOfferDue;
+    private LogPosition? _offered;
     private LogIndex _handedOut;
     private Term _handedOutTerm;
     private LogIndex _applied;
@@ -44,16 +39,19 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         _engine = engine;
         _now = start.Now;
         _written = _writing = start.Recovered.HardState.Term.Value;
+        if (start.Recovered.Entries is [{ } first, ..])
+        {
+            AdoptFirst(first);
+        }
+
         if (start.Recovered.Snapshot is { } snapshot)
         {
             Restore(snapshot);
         }
 
-        // A server that was called by a leader, but stopped before it took part, waits for the next call to learn the
-        // leader.
-        if (_written >= HasFiles || (_written == IsMember && IsFirst))
+        if (_written >= HasFiles)
         {
-            Open();
+            Open(null);
         }
     }
 
@@ -67,7 +65,9 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     public ServerId Leader { get; private set; }
 
     /// <inheritdoc/>
-    public LogIndex LastIndex => _node is null ? LogIndex.Zero : LogIndex.Max(new(1), new((ulong)_node.Log.LastEntryIndex));
+    public LogIndex LastIndex => _first is null && _writing < HasFiles
+        ? LogIndex.Zero
+        : new((ulong)Math.Max(1, _node?.Log.LastEntryIndex ?? 0));
 
     /// <inheritdoc/>
     public LogIndex Commit => _handedOut;
@@ -101,9 +101,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         HasCommittedThisTerm = HasCommittedThisTerm,
         Configuration = Configuration,
         ConfigurationIndex = ConfigurationIndex,
-
-        // The node hears the leader on threads of its own, possibly later than the time of this call.
-        LeaderContact = Role == RaftRole.Leader || _node?.HeardLeaderAt > _now ? _now : _node?.HeardLeaderAt,
+        LeaderContact = LeaderContact(),
         TransferTarget = TransferTarget,
         Snapshot = _snapshot,
     };
@@ -126,7 +124,10 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     {
         Look();
         _committed.Clear();
-        TakeReads();
+
+        // These come before the committed entries are taken, so that those include everything that they have waited for.
+        ulong[] reads = _leadership?.TakeReads(_node!.ConfirmReadAsync) ?? [];
+        NoteReplay();
         _node?.Entries.TakeTo(_committed);
         foreach (LogEntry entry in _committed)
         {
@@ -144,31 +145,16 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
             Messages = messages,
             Committed = _committed.Count > 0 ? _slices : [],
             Install = offer,
-            Reads = _readsReady,
+            Reads = Array.ConvertAll(reads, read => new ReadReady(read, _handedOut)),
         };
-        return write is not null || messages.Length > 0 || _committed.Count > 0 || offer is not null || _readsReady.Length > 0;
+        return write is not null || messages.Length > 0 || _committed.Count > 0 || offer is not null || reads.Length > 0;
     }
 
     /// <inheritdoc/>
     public void Applied(LogIndex through, MonoTime now) => _applied = LogIndex.Max(_applied, through);
 
-    /// <inheritdoc/>
-    public void WriteCompleted(ulong sequence, MonoTime now)
-    {
-        _written = Math.Max(_written, sequence);
-        if (_node is null && _written >= IsMember)
-        {
-            Open();
-        }
-    }
-
     /// <summary>Does nothing, because DotNext sends the entries itself.</summary>
     public void ReportUnreachable(ServerId server, MonoTime now)
-    {
-    }
-
-    /// <summary>Does nothing, because DotNext leads immediately when the server is alone.</summary>
-    public void Campaign(MonoTime now)
     {
     }
 
@@ -178,8 +164,8 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         Invariant.Require(index == _handedOut, "a snapshot is taken of everything that was handed out");
         return new SnapshotHandle(
             new LogPosition(index, _handedOutTerm),
-            _committedConfigurationIndex,
-            WireCodec.Configurations.Encode(_committedConfiguration),
+            _settledIndex,
+            _settled.Payload,
             Length: 0);
     }
 
@@ -205,39 +191,30 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _node?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private bool IsFirst => _start.Recovered.Entries.Count > 0;
-
     // At most half of the entries between two snapshots, because with more the log would never be shortened.
     private ulong Trailing => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);
 
-    private void Open()
+    private void Beat()
     {
-        if (_written >= HasFiles && !Directory.Exists(_services.Folder))
+        Call();
+        OpenIfDue();
+        if (_node is not { } node)
         {
-            _services.Fail(new ServerFailedException(
-                $"{_services.Folder} is missing: without its log this server would vote against what it has promised. Empty the "
-                + "whole data folder, so that it joins as a new server"));
             return;
         }
 
-        _node = new DotNextNode(_services, _options, _start.Disk, _snapshot, DiskAt);
-        _engine.LogOpened(_node.Log);
-        _ = StartAsync(_node);
-    }
+        if (node.FindFault() is { } fault)
+        {
+            _services.Fail(new ServerFailedException($"the log of DotNext has failed: {fault.Message}", fault));
+            return;
+        }
 
-    private async Task StartAsync(DotNextNode node)
-    {
-        try
+        PublishRoutes(node);
+        StartIfDue(node);
+        if (node.IsStarted)
         {
-            await node.StartAsync(IsFirst ? default : _callerAddress).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            // The server is stopping.
-        }
-        catch (Exception e)
-        {
-            _services.Fail(e);
+            Reconcile(node);
+            FollowStandBy(node);
         }
     }
 
@@ -247,11 +224,11 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         _handedOutTerm = entry.Term;
         if (entry.Kind == EntryKind.Configuration)
         {
-            Adopt(entry.Index, entry.Term, WireCodec.Configurations.Decode(entry.Payload));
+            Adopt(entry.Index, entry.Term, entry.Payload);
         }
-        else if (entry.Kind == EntryKind.Noop && entry.Term == _leadsIn)
+        else if (entry.Kind == EntryKind.Noop && _leadership is { } leadership && entry.Term == leadership.Term)
         {
-            _committedIn = entry.Term;
+            leadership.HasCommitted = true;
         }
 
         _node!.Entries.PublishIfDue(_handedOut, Trailing);
@@ -262,19 +239,21 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         _snapshot = snapshot.Last;
         _handedOut = _applied = snapshot.Last.Index;
         _handedOutTerm = snapshot.Last.Term;
-        Adopt(snapshot.ConfigurationIndex, default, WireCodec.Configurations.Decode(snapshot.Configuration));
+        Adopt(snapshot.ConfigurationIndex, default, snapshot.Configuration);
     }
 
-    private LogBatch? TakeWrite()
+    private SnapshotOffer? TakeOffer()
     {
-        if (_node is { IsStarted: true } && _writing < HasFiles)
+        // A later leader may have sent the entries instead.
+        LogPosition? wanted = _node?.Entries.Wanted is { } snapshot && snapshot.Index > _handedOut ? snapshot : null;
+        bool isDue = _isOfferDue || wanted != _offered;
+        _isOfferDue = false;
+        if (!isDue || Leader.IsNone)
         {
-            _toWrite.Enqueue(HasFiles);
-            _writing = HasFiles;
+            return null;
         }
 
-        return _toWrite.TryDequeue(out ulong state)
-            ? new LogBatch(state, null, new HardState(new(state), default), null, default)
-            : null;
+        _offered = wanted;
+        return wanted is { } last ? new SnapshotOffer(Leader, last) : null;
     }
 }

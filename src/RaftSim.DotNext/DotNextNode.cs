@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using DotNext.Diagnostics;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
@@ -15,54 +14,54 @@ internal sealed class DotNextNode : IAsyncDisposable
 {
     // The number of attempts by DotNext to bring a new member up to date before it gives up.
     private const int WarmupRounds = 1_000;
-    private const int LogChunkBytes = 4 << 20;
 
     private readonly ConcurrentDictionary<EndPoint, MemberContact> _contacts = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly EngineServices _services;
     private readonly ServerOptions _options;
-    private readonly MemberFile _members;
-    private readonly StreamConnections _connections;
-    private readonly EndPoint _self;
+    private readonly LogFolder _folder;
     private RaftCluster? _cluster;
+    private Task _starting = Task.CompletedTask;
     private long _heardAt = -1;
     private bool _isStarted;
-    private bool _isNew;
 
-    /// <summary>Opens the log. Nothing else happens before <see cref="StartAsync"/>.</summary>
+    /// <summary>Opens the log, which hands out its committed entries. The rest waits for <see cref="Start"/>.</summary>
     /// <param name="services">The services that the server provides.</param>
     /// <param name="options">The settings.</param>
     /// <param name="disk">The data folder of this server.</param>
     /// <param name="snapshot">The end of the snapshot from which the server started.</param>
-    /// <param name="diskAt">Returns the data folder of the member at an address.</param>
+    /// <param name="first">
+    /// The members to store if there are none yet, with their version; <see langword="null"/> if the files must exist.
+    /// </param>
     public DotNextNode(
-        EngineServices services,
-        ServerOptions options,
-        DiskId disk,
-        LogPosition snapshot,
-        Func<ServerAddress, DiskId> diskAt)
+        EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot, (MemberList List, long Version)? first)
     {
         _services = services;
         _options = options;
-        _self = MemberFile.EndPointOf(services.Address);
-        _connections = new StreamConnections(services.Transport, disk, diskAt);
-        Directory.CreateDirectory(services.Folder);
-        _members = new MemberFile(Path.Combine(services.Folder, "members"));
-        Entries = new CommittedEntries(_members, services.Wake);
+        _folder = new LogFolder(Path.Combine(services.Folder, "log"));
+        Connections = new StreamConnections(services.Transport, disk);
+        Members = new MemberFile(Path.Combine(services.Folder, "members"));
+        if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
+        {
+            throw new ServerFailedException(
+                $"{services.Folder} is missing or incomplete: without its log this server would vote against what it has "
+                + "promised. Empty the whole data folder, so that it joins as a new server");
+        }
+
+        if (first is var (list, version) && Members.Version < MemberFile.Provisional)
+        {
+            PrivateFiles.CreateFolder(services.Folder);
+            Members.Save(list, version);
+        }
+
+        Entries = new CommittedEntries(Members, services.Wake);
         Entries.StartFrom(snapshot);
-        Log = new GatedLog(
-            new WriteAheadLog.Options
-            {
-                Location = Path.Combine(services.Folder, "log"),
-                ChunkSize = LogChunkBytes,
-                HashAlgorithm = WriteAheadLog.IntegrityHashAlgorithm.Crc32,
-                MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory,
-            },
-            Entries)
+        Log = new GatedLog(_folder, Entries)
         {
             HeardLeader = () => Volatile.Write(ref _heardAt, services.Clock().Nanos),
             Majority = MajorityIndex,
         };
+        Replay = Attempt(() => Log.InitializeAsync(_stopping.Token));
     }
 
     /// <summary>The log.</summary>
@@ -70,6 +69,18 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     /// <summary>The committed entries.</summary>
     public CommittedEntries Entries { get; }
+
+    /// <summary>The stored members.</summary>
+    public MemberFile Members { get; }
+
+    /// <summary>The connections to the members.</summary>
+    public StreamConnections Connections { get; }
+
+    /// <summary>Ends when <see cref="Entries"/> has received all entries that were known to be committed at the start.</summary>
+    public Task<bool> Replay { get; }
+
+    /// <summary>The name under which the node runs; <see langword="null"/> before <see cref="Start"/>.</summary>
+    public string? Name { get; private set; }
 
     /// <summary>Whether the node takes part in the cluster.</summary>
     public bool IsStarted
@@ -84,27 +95,25 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>The time when the leader last wrote to this server; <see langword="null"/> if it never has.</summary>
     public MonoTime? HeardLeaderAt => Volatile.Read(ref _heardAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
 
-    /// <summary>The addresses of all members, including this server if it is one.</summary>
-    public IReadOnlyList<ServerAddress> Members =>
-        [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberFile.AddressOf(member.EndPoint)) ?? []];
+    /// <summary>The names of the members that the running node uses, including this server if it is one.</summary>
+    public IReadOnlyList<string> MemberNames =>
+        [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberList.NameOf(member.EndPoint)) ?? []];
 
-    /// <summary>The address of the leader, or the default if it is not known.</summary>
-    public ServerAddress Leader =>
-        Volatile.Read(ref _cluster)?.Leader is { } leader ? MemberFile.AddressOf(leader.EndPoint) : default;
+    /// <summary>Whether the node knows a leader that has not been silent for too long.</summary>
+    public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
 
-    /// <summary>
-    /// Whether this server leads and has committed an entry of its term. Throws when the node has failed, and the
-    /// server must then stop.
-    /// </summary>
-    public bool Leads => IsStarted && Volatile.Read(ref _cluster) is { } cluster
-        && !cluster.LeadershipToken.IsCancellationRequested && Log.LedTerm == Term;
+    /// <summary>Whether the node does not campaign. DotNext also makes it stand by after a failed attempt to lead.</summary>
+    public bool StandsBy => Volatile.Read(ref _cluster) is { Standby: true };
 
     /// <summary>
-    /// Whether this exception can occur without a fault of the node: leadership was lost, a member did not answer, or
-    /// the node is stopping.
+    /// Whether this server leads in a term and has committed an entry of it. Throws when the node has failed, and the server
+    /// must then stop.
     /// </summary>
-    public static bool IsExpected(Exception exception) => exception
-        is RaftProtocolException or OperationCanceledException or ObjectDisposedException or IOException;
+    public bool LeadsIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
+        && !cluster.LeadershipToken.IsCancellationRequested && Log.LedTerm == term && Term == term
+
+        // The first leader starts alone, and must append nothing before it has the other members.
+        && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
 
     /// <summary>
     /// Returns the reason why the log can no longer be written or applied; <see langword="null"/> while it can.
@@ -112,46 +121,30 @@ internal sealed class DotNextNode : IAsyncDisposable
     public Exception? FindFault()
     {
         ValueTask applied = Log.WaitForApplyAsync(0, _stopping.Token);
-        return applied.IsFaulted ? applied.AsTask().Exception!.InnerException : null;
+        return applied.IsFaulted ? applied.AsTask().Exception!.InnerException : _folder.Fault;
     }
 
-    /// <summary>Starts to take part in the cluster.</summary>
-    /// <param name="caller">
-    /// The leader that wants this server as a member. Without one, this server is already a member, or begins a new
-    /// cluster, alone at first.
-    /// </param>
-    public async Task StartAsync(ServerAddress caller)
+    /// <summary>
+    /// Starts to take part in the cluster, or starts again under another name. Must not be called while an earlier start is
+    /// under way.
+    /// </summary>
+    /// <param name="name">The name by which the members know this server.</param>
+    /// <param name="role">What the node does first.</param>
+    public void Start(string name, StartRole role)
     {
-        CancellationToken token = _stopping.Token;
-        IClusterConfiguration<EndPoint> members =
-            await ((IClusterConfigurationStorage<EndPoint>)_members).LoadConfigurationAsync(token).ConfigureAwait(false);
-        if (members.Members.Count == 0)
+        IsStarted = false;
+        Name = name;
+        _starting = Task.Run(async () =>
         {
-            // A server learns later than its leader that it is a member. If the leader is no longer heard by then, it
-            // needs the votes of its members, and they vote only for members. So the leader is listed from the start.
-            members = caller.IsNone ? members.Add(_self) : members.Add(_self).Add(MemberFile.EndPointOf(caller));
-            await ((IClusterConfigurationStorage)_members).SaveConfigurationAsync(members, 0, token).ConfigureAwait(false);
-        }
-
-        if (members.Members.Count == 1 && members.Members.Contains(_self))
-        {
-            await Log.LeadAloneAsync(ClusterMemberId.FromEndPoint(_self), token).ConfigureAwait(false);
-        }
-
-        await Log.ReadLastTermAsync(token).ConfigureAwait(false);
-        _isNew = _members.IsProvisional && members.Members.Count > 1;
-        RaftCluster cluster = new(Configuration())
-        {
-            AuditTrail = Log,
-            FailureDetectorFactory = (_, member) => Watch(member.EndPoint),
-        };
-        cluster.LeaderChanged += (_, _) => _services.Wake();
-
-        // The node is stored before it starts, because it may lead before that call returns.
-        Volatile.Write(ref _cluster, cluster);
-        await cluster.StartAsync(token).ConfigureAwait(false);
-        IsStarted = true;
-        _services.Wake();
+            try
+            {
+                await StartAsync(name, role, _stopping.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (!_stopping.IsCancellationRequested)
+            {
+                _services.Fail(e);
+            }
+        });
     }
 
     /// <summary>
@@ -184,70 +177,144 @@ internal sealed class DotNextNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until everything committed before this call has been applied. Throws if this server did not lead until
-    /// then.
+    /// Waits until everything committed before this call has been applied. Returns whether this server has led in the term
+    /// until then.
     /// </summary>
-    public async Task ConfirmReadAsync()
+    public Task<bool> ConfirmReadAsync(Term term) => Attempt(async () =>
     {
         // This does not use DotNext's read barrier. For a leader that has just been replaced, that one retries without
         // ever waiting, and the server's loop would hang in it.
-        long term = Log.LedTerm;
         long committed = Log.LastCommittedEntryIndex;
-        using var leads = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
-        await _cluster.ForceReplicationAsync(leads.Token).ConfigureAwait(false);
-        await Log.WaitForApplyAsync(committed, leads.Token).ConfigureAwait(false);
-        if (!Leads || Log.LedTerm != term)
-        {
-            throw new NotLeaderException();
-        }
-    }
+        await ReplicateAsync(committed).ConfigureAwait(false);
+        return LeadsIn((long)term.Value);
+    });
 
-    /// <summary>Adds a server as a member once its log is up to date. Returns whether it is a member.</summary>
-    public Task<bool> AddAsync(ServerAddress address) =>
-        _cluster!.AddMemberAsync(MemberFile.EndPointOf(address), _stopping.Token);
+    /// <summary>Adds a server as a member once its log is up to date. Returns whether it did.</summary>
+    public Task<bool> AddAsync(string name) =>
+        Attempt(() => _cluster!.AddMemberAsync(MemberList.EndPointOf(name), _stopping.Token));
 
-    /// <summary>Removes a member. Returns whether the server is no longer a member.</summary>
-    public Task<bool> RemoveAsync(ServerAddress address) =>
-        _cluster!.RemoveMemberAsync(MemberFile.EndPointOf(address), _stopping.Token);
+    /// <summary>Removes a member. Returns whether it did.</summary>
+    public Task<bool> RemoveAsync(string name) =>
+        Attempt(() => _cluster!.RemoveMemberAsync(MemberList.EndPointOf(name), _stopping.Token));
 
-    /// <summary>Stops leading, and does not campaign until <see cref="ReturnAsync"/>. The server still votes.</summary>
-    public async Task StandByAsync() => await _cluster!.EnableStandbyModeAsync(_stopping.Token).ConfigureAwait(false);
+    /// <summary>Commits an entry with the present members, for servers that learn them from the log.</summary>
+    public Task<bool> RecordMembersAsync() => Attempt(async () =>
+    {
+        long index = await ClusterConfigurationExtensions.AppendAsync(Log, Members.List, _stopping.Token).ConfigureAwait(false);
+        await ReplicateAsync(index).ConfigureAwait(false);
+    });
 
-    /// <summary>
-    /// Whether the node stands by without need. DotNext also makes a server stand by after a failed attempt to lead,
-    /// and never ends that. A new server must stand by until it knows the members.
-    /// </summary>
-    public bool StandsByInVain => _cluster is { Standby: true } && !(_isNew && _members.IsProvisional);
+    /// <summary>Stops leading and campaigning, or campaigns again. A server that stands by still votes.</summary>
+    public Task<bool> SetStandByAsync(bool standsBy) => Attempt(() => standsBy
+        ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
+        : _cluster!.RevertToNormalModeAsync(_stopping.Token).AsTask());
 
-    /// <summary>Ends the effect of <see cref="StandByAsync"/>.</summary>
-    public async Task ReturnAsync() => await _cluster!.RevertToNormalModeAsync(_stopping.Token).ConfigureAwait(false);
-
-    /// <summary>Returns what this leader knows of a member; <see langword="null"/> for nothing.</summary>
-    public MemberContact? ContactOf(ServerAddress address) => _contacts.GetValueOrDefault(MemberFile.EndPointOf(address));
+    /// <summary>Returns what this leader has learned about a member in its term; <see langword="null"/> for nothing.</summary>
+    public MemberContact? ContactOf(string name) => ContactOf(MemberList.EndPointOf(name));
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        if (Volatile.Read(ref _cluster) is { } cluster)
+        await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StopAsync().ConfigureAwait(false);
+        await Log.DisposeAsync().ConfigureAwait(false);
+        Members.Dispose();
+        _stopping.Dispose();
+    }
+
+    private async Task StartAsync(string name, StartRole role, CancellationToken token)
+    {
+        await StopAsync().ConfigureAwait(false);
+        EndPoint self = MemberList.EndPointOf(name);
+        if (role == StartRole.FirstLeader || (role == StartRole.Member && Members.List.IsOnly(name)))
+        {
+            // DotNext leads without an election only if it finds no other member.
+            Members.Show(MemberList.Of([name]));
+            await Log.LeadAloneAsync(ClusterMemberId.FromEndPoint(self), token).ConfigureAwait(false);
+        }
+        else if (Term == 0)
+        {
+            // Term 1 belongs to the first leader, so no server may campaign for it.
+            await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
+        }
+
+        RaftCluster cluster = new(Configuration(self, standsBy: role == StartRole.StandBy))
+        {
+            AuditTrail = Log,
+            FailureDetectorFactory = (_, member) => Watch(member.EndPoint),
+        };
+        cluster.LeaderChanged += (_, _) => _services.Wake();
+
+        // The node is stored before it starts, because it may lead before that call returns.
+        Volatile.Write(ref _cluster, cluster);
+        await cluster.StartAsync(token).ConfigureAwait(false);
+        Members.ShowStored();
+        IsStarted = true;
+        _services.Wake();
+    }
+
+    private async Task StopAsync()
+    {
+        if (Interlocked.Exchange(ref _cluster, null) is { } cluster)
         {
             await cluster.StopAsync(CancellationToken.None).ConfigureAwait(false);
             await cluster.DisposeAsync().ConfigureAwait(false);
         }
-
-        await Log.DisposeAsync().ConfigureAwait(false);
-        _members.Dispose();
-        _stopping.Dispose();
     }
 
-    private RaftCluster.CustomTransportConfiguration Configuration()
+    // Waits until a majority has answered a message that is sent after this call, and an index is applied.
+    private async Task ReplicateAsync(long index)
+    {
+        using var leads = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
+        bool wasImmediate;
+        do
+        {
+            // If a round begins during this call, DotNext ends the wait at once, before any member has answered.
+            ValueTask round = _cluster.ForceReplicationAsync(leads.Token);
+            wasImmediate = round.IsCompleted;
+            await round.ConfigureAwait(false);
+        }
+        while (wasImmediate && _cluster.Members.Count > 1);
+        await Log.WaitForApplyAsync(index, leads.Token).ConfigureAwait(false);
+    }
+
+    private Task<bool> Attempt(Func<Task> action) => Attempt(async () =>
+    {
+        await action().ConfigureAwait(false);
+        return true;
+    });
+
+    // DotNext reports a lost leadership or a silent member with exceptions of many types, so every exception only means that
+    // the action has not succeeded. Faults of the node show in LeadsIn and FindFault. The server is woken for the result.
+    private Task<bool> Attempt(Func<Task<bool>> action)
+    {
+        Task<bool> attempt = RunAsync();
+        _ = attempt.ContinueWith(
+            _ => _services.Wake(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        return attempt;
+
+        async Task<bool> RunAsync()
+        {
+            try
+            {
+                return await action().ConfigureAwait(false);
+            }
+            catch (Exception)
+            {
+                return false;
+            }
+        }
+    }
+
+    private RaftCluster.CustomTransportConfiguration Configuration(EndPoint self, bool standsBy)
     {
         Duration timeout = _options.ElectionTimeout;
-        return new(_self, _connections, _connections)
+        return new(self, Connections, Connections)
         {
-            ConfigurationStorage = _members,
+            ConfigurationStorage = Members,
             ColdStart = false,
-            Standby = _isNew,
+            Standby = standsBy,
             LowerElectionTimeout = (int)(timeout.Nanos / 1_000_000),
             UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
             HeartbeatThreshold = (double)_options.HeartbeatInterval.Nanos / timeout.Nanos,
@@ -263,10 +330,13 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     private MemberContact Watch(EndPoint member)
     {
-        MemberContact contact = new(() => Log.Confirmed, _services.Clock);
+        MemberContact contact = new(Log.LedTerm, () => Log.Confirmed, _services.Clock);
         _contacts[member] = contact;
         return contact;
     }
+
+    private MemberContact? ContactOf(EndPoint member) =>
+        _contacts.TryGetValue(member, out MemberContact? contact) && contact.Term == Log.LedTerm ? contact : null;
 
     // Returns the largest index that a majority of the members has; null when this server does not lead.
     private long? MajorityIndex()
@@ -279,46 +349,22 @@ internal sealed class DotNextNode : IAsyncDisposable
         long[] ends =
         [
             .. cluster.Members
-                .Select(member => member.IsRemote ? _contacts.GetValueOrDefault(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
+                .Select(member => member.IsRemote ? ContactOf(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
                 .Order(),
         ];
         return ends.Length == 0 ? null : ends[(ends.Length - 1) / 2];
     }
 }
 
-/// <summary>
-/// What a leader has learned about one member since its election. DotNext calls its failure detector after each answer.
-/// This one only records the answers, because autopilot decides which servers are removed.
-/// </summary>
-internal sealed class MemberContact(Func<long> confirmed, Func<MonoTime> clock) : IFailureDetector
+/// <summary>What a node does first.</summary>
+internal enum StartRole
 {
-    private long _match;
-    private long _answeredAt = -1;
+    /// <summary>It follows and votes, but does not campaign.</summary>
+    StandBy,
 
-    /// <summary>The last index that the member has on disk.</summary>
-    public long Match => Volatile.Read(ref _match);
+    /// <summary>It campaigns when it hears no leader. The only member leads at once.</summary>
+    Member,
 
-    /// <summary>The time of the member's last answer; <see langword="null"/> if it never answered.</summary>
-    public MonoTime? AnsweredAt => Volatile.Read(ref _answeredAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
-
-    /// <inheritdoc/>
-    public bool IsHealthy => true;
-
-    /// <inheritdoc/>
-    public bool IsMonitoring => true;
-
-    /// <inheritdoc/>
-    public void ReportHeartbeat()
-    {
-        Volatile.Write(ref _answeredAt, clock().Nanos);
-        if (confirmed() is > 0 and var index)
-        {
-            Volatile.Write(ref _match, index);
-        }
-    }
-
-    /// <inheritdoc/>
-    public void Reset()
-    {
-    }
+    /// <summary>It has just formed the cluster, and leads in term 1 without an election.</summary>
+    FirstLeader,
 }

@@ -1,7 +1,6 @@
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
-using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
@@ -24,6 +23,7 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
     private readonly AsyncLocal<SentEntries?> _sent = new();
     private readonly Lock _confirming = new();
     private readonly CommittedEntries _entries;
+    private readonly LogFolder _folder;
     private long _ledTerm;
     private long _lastTerm;
     private long _durable;
@@ -31,14 +31,16 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
     private LogGuards _disabled;
 
     /// <summary>Opens the log in a folder.</summary>
-    /// <param name="options">The folder and the settings of the log.</param>
-    /// <param name="entries">Receives the committed entries.</param>
-    public GatedLog(Options options, CommittedEntries entries) : base(options, entries.StartingLog(true))
+    /// <param name="folder">The folder.</param>
+    /// <param name="entries">Receives the committed entries, and knows the snapshot at which the log begins.</param>
+    public GatedLog(LogFolder folder, CommittedEntries entries) : base(folder.Open(entries.Start), entries.StartingLog(true))
     {
         entries.StartingLog(false);
         entries.Flush = FlushAsync;
         _entries = entries;
+        _folder = folder;
         _durable = LastEntryIndex;
+        _lastTerm = folder.LastTerm;
     }
 
     /// <summary>Returns the last index that a majority has, on the leader; <see langword="null"/> on others.</summary>
@@ -73,7 +75,7 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
     /// </summary>
     public long Confirmed => _sent.Value?.Confirmed ?? 0;
 
-    /// <summary>Begins a term in which this server leads because it is the only member.</summary>
+    /// <summary>Begins a term in which this server leads without an election.</summary>
     public async Task LeadAloneAsync(global::DotNext.Net.Cluster.ClusterMemberId self, CancellationToken token)
     {
         // Without a new term, other servers could have copies of entries lost in a crash, with the same index and term
@@ -82,27 +84,9 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         Volatile.Write(ref _ledTerm, term);
     }
 
-    /// <summary>
-    /// Reads the term of the last entry, once at the start. Throws <see cref="ServerFailedException"/> if a crash has left old
-    /// entries after some of those that were replacing them: terms never decrease in a log.
-    /// </summary>
-    public async Task ReadLastTermAsync(CancellationToken token)
-    {
-        long first = Math.Max(LastCommittedEntryIndex, 1);
-        long last = LastEntryIndex;
-        long[] terms = first <= last ? await ReadAsync(TermsOf.Instance, first, last, token).ConfigureAwait(false) : [0];
-        for (int i = 1; i < terms.Length; i++)
-        {
-            if (terms[i] < terms[i - 1])
-            {
-                throw new ServerFailedException(
-                    $"the log of DotNext is damaged: entry {first + i} is older than the one before it. Remove this "
-                    + "server from the cluster, and let it join with an empty folder");
-            }
-        }
-
-        Volatile.Write(ref _lastTerm, terms[^1]);
-    }
+    /// <summary>Waits until the committed entries have been applied. <see cref="LogFolder"/> has checked them.</summary>
+    public override Task InitializeAsync(CancellationToken token = default) =>
+        WaitForApplyAsync(LastCommittedEntryIndex, token).AsTask();
 
     /// <summary>Releases the resources of the log.</summary>
     protected override async ValueTask DisposeAsyncCore()
@@ -120,13 +104,11 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         await _appending.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            NewEntries<TEntry> news = new(entries, startIndex);
+            NewEntries<TEntry> news = new(entries, startIndex, _folder);
             if (Disabled.HasFlag(LogGuards.Repeats)
                 || await news.SkipKnownAsync(this, token).ConfigureAwait(false))
             {
-                Overwrite(news.Index);
-                await AppendWholeAsync(news, skipCommitted, token).ConfigureAwait(false);
-                Volatile.Write(ref _lastTerm, news.LastTerm ?? _lastTerm);
+                await AppendNewAsync(news, skipCommitted, token).ConfigureAwait(false);
             }
         }
         finally
@@ -160,6 +142,7 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
                     throw new NotLeaderException();
                 }
 
+                _folder.Reserve(LastEntryIndex + 1, entry.Length ?? 0, isStreamed: !entry.TryGetMemory(out _));
                 long index = await AppendAsync(entry, token).ConfigureAwait(false);
                 Volatile.Write(ref _lastTerm, term);
                 proposed?.Accept(index);
@@ -239,6 +222,32 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         SentEntries sent = new(sender, LedTerm);
         _sent.Value = sent;
         return ReadAsync((ILogEntryConsumer<IRaftLogEntry, TResult>)(object)sent, startIndex, endIndex, token);
+    }
+
+    private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> news, bool skipCommitted, CancellationToken token)
+        where TEntry : IRaftLogEntry
+    {
+        bool replaces = news.Index <= LastEntryIndex;
+        Overwrite(news.Index);
+        if (replaces)
+        {
+            _folder.BeginReplacing(news.Index);
+        }
+
+        try
+        {
+            await AppendWholeAsync(news, skipCommitted, token).ConfigureAwait(false);
+            Volatile.Write(ref _lastTerm, news.LastTerm ?? _lastTerm);
+        }
+        finally
+        {
+            // This is not cancelled, because a later message may acknowledge the entries that have arrived.
+            if (replaces)
+            {
+                await FlushOnceAsync(CancellationToken.None).ConfigureAwait(false);
+                _folder.EndReplacing();
+            }
+        }
     }
 
     // DotNext writes overwritten entries to disk again only after the whole message. If the message breaks off, it would keep the

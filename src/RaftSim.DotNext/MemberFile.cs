@@ -1,53 +1,108 @@
 using System.Buffers.Binary;
 using System.Net;
-using DotNext.Buffers;
-using DotNext.Net;
+using DotNext.IO;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
+using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Stores the members of the cluster in a file for DotNext. The version is the index of their log entry.
+/// Stores the members of the cluster for DotNext, in the format of its own class for this: the version, then the list. That
+/// class can leave an empty file after a crash, does not make the name of a new file durable, and lets all users read it.
 /// </summary>
-internal sealed class MemberFile : PersistentClusterConfigurationStorage<EndPoint>
+internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 {
+    /// <summary>The version of a list that only says for whom a new server votes until it has the log.</summary>
+    public const long Provisional = 0;
+
+    /// <summary>The version of the first members. Every later version is the index of an entry, which is higher.</summary>
+    public const long First = 1;
+
+    private readonly Lock _gate = new();
     private readonly string _file;
-    private bool _isSettled;
+    private volatile Stored _stored = new(MemberList.Of([]), -1);
+    private volatile MemberList? _shown;
 
-    /// <summary>Opens the file, which need not exist.</summary>
-    public MemberFile(string file) : base(file) => _file = file;
-
-    /// <summary>Whether the members have not been learned from the log yet. Their version is then 0.</summary>
-    public bool IsProvisional
+    /// <summary>Reads the file, which need not exist.</summary>
+    public MemberFile(string file)
     {
-        get
+        _file = file;
+        if (File.Exists(file) && File.ReadAllBytes(file) is { Length: > sizeof(long) } bytes)
         {
-            _isSettled = _isSettled || (File.Exists(_file) && ReadVersion() > 0);
-            return !_isSettled;
+            _stored = new(MemberList.Decode(bytes.AsMemory(sizeof(long))), BinaryPrimitives.ReadInt64LittleEndian(bytes));
         }
     }
 
-    /// <summary>
-    /// Converts an address to an endpoint for DotNext. Only <see cref="StreamConnections"/> can resolve it.
-    /// </summary>
-    public static EndPoint EndPointOf(ServerAddress address) => new DnsEndPoint(address.Value, 0);
-
-    /// <summary>Returns the address of an endpoint.</summary>
-    public static ServerAddress AddressOf(EndPoint endPoint) => new(((DnsEndPoint)endPoint).Host);
-
     /// <inheritdoc/>
-    protected override void Encode(EndPoint address, ref BufferWriterSlim<byte> writer) => writer.WriteEndPoint(address);
+    public event Func<IClusterConfiguration<EndPoint>, CancellationToken, ValueTask>? ConfigurationChanged;
 
-    /// <inheritdoc/>
-    protected override EndPoint Decode(ref SequenceReader reader) => reader.ReadEndPoint();
+    /// <summary>The stored members.</summary>
+    public MemberList List => _stored.List;
 
-    // Reads the first number of the file, where DotNext stores the version.
-    private long ReadVersion()
+    /// <summary>The version of <see cref="List"/>; negative while nothing is stored.</summary>
+    public long Version => _stored.Version;
+
+    /// <summary>The stored members together with their version.</summary>
+    public (MemberList List, long Version) Current => _stored is var (list, version) ? (list, version) : default;
+
+    /// <summary>Stores members durably, unless this version or a later one is stored. Returns whether it did.</summary>
+    public bool Save(MemberList list, long version)
     {
-        Span<byte> version = stackalloc byte[sizeof(long)];
-        using FileStream content = new(_file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        return content.ReadAtLeast(version, version.Length, throwOnEndOfStream: false) == version.Length
-            ? BinaryPrimitives.ReadInt64LittleEndian(version)
-            : 0;
+        lock (_gate)
+        {
+            if (version <= Version)
+            {
+                return false;
+            }
+
+            Span<byte> head = stackalloc byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(head, version);
+            string unfinished = _file + ".tmp";
+            using (FileStream file = PrivateFiles.Create(unfinished))
+            {
+                file.Write(head);
+                file.Write(list.Bytes.Span);
+                file.Flush();
+                FileSync.Sync(file.SafeFileHandle, unfinished);
+            }
+
+            FileMove.Move(unfinished, _file);
+            FileSync.SyncFolder(Path.GetDirectoryName(_file)!);
+            _stored = new(list, version);
+            ShowStored();
+            return true;
+        }
     }
+
+    /// <summary>Lets a node that starts find other members than the stored ones, until <see cref="ShowStored"/>.</summary>
+    public void Show(MemberList list) => _shown = list;
+
+    /// <summary>Reports the stored members to the running node.</summary>
+    public void ShowStored()
+    {
+        lock (_gate)
+        {
+            _shown = null;
+
+            // The handler only puts the list into a queue, and fails only if the node is stopping.
+            _ = ConfigurationChanged?.Invoke(List, CancellationToken.None).AsTask().Exception;
+        }
+    }
+
+    /// <summary>Does nothing, because the file is open only while it is read or written.</summary>
+    public void Dispose()
+    {
+    }
+
+    async ValueTask<bool> IClusterConfigurationStorage.SaveConfigurationAsync<TConfiguration>(
+        TConfiguration configuration, long configurationVersion, CancellationToken token) =>
+        Save(MemberList.Decode(await configuration.ToByteArrayAsync(token: token).ConfigureAwait(false)), configurationVersion);
+
+    ValueTask<(IDataTransferObject Configuration, long Version)> IClusterConfigurationStorage.LoadConfigurationAsync(
+        CancellationToken token) => new(Current);
+
+    ValueTask<IClusterConfiguration<EndPoint>> IClusterConfigurationStorage<EndPoint>.LoadConfigurationAsync(
+        CancellationToken token) => new(_shown ?? List);
+
+    private sealed record Stored(MemberList List, long Version);
 }

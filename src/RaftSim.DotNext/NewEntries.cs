@@ -11,10 +11,13 @@ namespace RaftSim.DotNext;
 /// <typeparam name="TEntry">The type of the entries.</typeparam>
 /// <param name="entries">The entries.</param>
 /// <param name="startIndex">The index of the first.</param>
-internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex) : ILogEntryProducer<TEntry>
+/// <param name="folder">Creates the files for each entry before it is read.</param>
+internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, LogFolder folder)
+    : ILogEntryProducer<TEntry>
     where TEntry : IRaftLogEntry
 {
     private bool _isAtFirst;
+    private int _read;
 
     /// <summary>The index of the first remaining entry.</summary>
     public long Index { get; private set; } = startIndex;
@@ -26,15 +29,7 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     public long RemainingCount => entries.RemainingCount + (_isAtFirst ? 1 : 0);
 
     /// <inheritdoc/>
-    public TEntry Current
-    {
-        get
-        {
-            TEntry current = entries.Current;
-            LastTerm = current.Term;
-            return current;
-        }
-    }
+    public TEntry Current => entries.Current;
 
     /// <summary>Skips the entries that the log already has; false when no entry is left.</summary>
     public async ValueTask<bool> SkipKnownAsync(GatedLog log, CancellationToken token)
@@ -60,15 +55,17 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     }
 
     /// <inheritdoc/>
-    public ValueTask<bool> MoveNextAsync()
+    public async ValueTask<bool> MoveNextAsync()
     {
-        if (_isAtFirst)
+        if (!_isAtFirst && !await entries.MoveNextAsync().ConfigureAwait(false))
         {
-            _isAtFirst = false;
-            return ValueTask.FromResult(true);
+            return false;
         }
 
-        return entries.MoveNextAsync();
+        _isAtFirst = false;
+        LastTerm = Current.Term;
+        folder.Reserve(Index + _read++, Current.Length ?? 0, isStreamed: true);
+        return true;
     }
 
     /// <summary>Does nothing, because the entries belong to the caller.</summary>

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
@@ -12,33 +14,41 @@ namespace RaftSim.DotNext;
 /// DotNext's connections over the transport of the server. Each begins with the identity of the data folder for which
 /// it is meant, because a server with an emptied folder must not answer for its former self.
 /// </summary>
+/// <remarks>
+/// A server that does not run at its configured address may be a copy, whose votes would count twice. It inverts the bits of
+/// that identity, and adds its own and its address. Only a server that agrees that it has moved accepts it.
+/// </remarks>
 /// <param name="transport">Carries the streams.</param>
 /// <param name="own">The data folder of this server.</param>
-/// <param name="diskAt">Returns the data folder of the member at an address, or the default if there is no
-/// member.</param>
-internal sealed class StreamConnections(IStreamTransport transport, DiskId own, Func<ServerAddress, DiskId> diskAt)
-    : IConnectionFactory, IConnectionListenerFactory
+internal sealed class StreamConnections(IStreamTransport transport, DiskId own) : IConnectionFactory, IConnectionListenerFactory
 {
-    private const int GreetingBytes = 16;
+    private const int DiskBytes = 16;
     private const byte Welcome = 1;
 
     private static readonly TimeSpan _greetingTimeout = TimeSpan.FromSeconds(2);
 
+    private volatile Routes _routes = new([], default);
+
+    /// <summary>Where the members are. Any thread may set this.</summary>
+    public Routes Routes
+    {
+        get => _routes;
+        set => _routes = value;
+    }
+
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        ServerAddress address = MemberFile.AddressOf(endpoint);
-        DiskId disk = diskAt(address);
-        if (disk.IsNone)
-        {
-            throw new IOException($"the server at {address} is not in the configuration yet");
-        }
-
-        Stream stream = await transport.OpenStreamAsync(address, cancellationToken).ConfigureAwait(false);
+        string name = MemberList.NameOf(endpoint);
+        Routes routes = Routes;
+        Route route = routes.Members.FirstOrDefault(one => string.Equals(one.Name, name, StringComparison.Ordinal))
+            ?? throw new IOException($"the member {name} is not in the configuration");
+        byte[] greeting = routes.MovedTo.IsNone
+            ? BytesOf(route.Disk)
+            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(own), .. HashOf(routes.MovedTo)];
+        Stream stream = await transport.OpenStreamAsync(route.Address, cancellationToken).ConfigureAwait(false);
         try
         {
-            byte[] greeting = new byte[GreetingBytes];
-            Write(greeting, disk);
             await stream.WriteAsync(greeting, cancellationToken).ConfigureAwait(false);
             await stream.ReadExactlyAsync(greeting.AsMemory(0, 1), cancellationToken).ConfigureAwait(false);
             return new StreamConnection(stream);
@@ -58,10 +68,16 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         return ValueTask.FromResult<IConnectionListener>(listener);
     }
 
-    private static void Write(Span<byte> greeting, DiskId disk)
+    private static DiskId Inverse(DiskId disk) => new(~disk.High, ~disk.Low);
+
+    private static byte[] HashOf(ServerAddress address) => SHA256.HashData(Encoding.UTF8.GetBytes(address.Value));
+
+    private static byte[] BytesOf(DiskId disk)
     {
-        BinaryPrimitives.WriteUInt64LittleEndian(greeting, disk.High);
-        BinaryPrimitives.WriteUInt64LittleEndian(greeting[8..], disk.Low);
+        byte[] bytes = new byte[DiskBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, disk.High);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(sizeof(ulong)), disk.Low);
+        return bytes;
     }
 
     private async Task GreetAsync(Stream stream, Listener listener)
@@ -69,11 +85,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         try
         {
             using CancellationTokenSource timeout = new(_greetingTimeout);
-            byte[] greeting = new byte[GreetingBytes];
-            byte[] expected = new byte[GreetingBytes];
-            Write(expected, own);
-            await stream.ReadExactlyAsync(greeting, timeout.Token).ConfigureAwait(false);
-            if (greeting.AsSpan().SequenceEqual(expected))
+            if (await IsWelcomeAsync(stream, timeout.Token).ConfigureAwait(false))
             {
                 await stream.WriteAsync(new[] { Welcome }, timeout.Token).ConfigureAwait(false);
                 if (listener.TryAdd(new StreamConnection(stream)))
@@ -88,6 +100,20 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         }
 
         await stream.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<bool> IsWelcomeAsync(Stream stream, CancellationToken token)
+    {
+        byte[] meant = new byte[DiskBytes];
+        await stream.ReadExactlyAsync(meant, token).ConfigureAwait(false);
+        if (!meant.SequenceEqual(BytesOf(Inverse(own))))
+        {
+            return meant.SequenceEqual(BytesOf(own));
+        }
+
+        byte[] caller = new byte[DiskBytes + SHA256.HashSizeInBytes];
+        await stream.ReadExactlyAsync(caller, token).ConfigureAwait(false);
+        return Routes.Members.Any(route => caller.SequenceEqual([.. BytesOf(route.Disk), .. HashOf(route.Address)]));
     }
 
     private sealed class Listener(IStreamTransport transport, EndPoint endPoint) : IConnectionListener
@@ -114,6 +140,17 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         public ValueTask DisposeAsync() => UnbindAsync();
     }
 }
+
+/// <summary>Where a member is.</summary>
+/// <param name="Name">The name by which DotNext knows it.</param>
+/// <param name="Disk">Its data folder.</param>
+/// <param name="Address">The address from which it counts.</param>
+internal sealed record Route(string Name, DiskId Disk, ServerAddress Address);
+
+/// <summary>Where the servers are.</summary>
+/// <param name="Members">The members, and the servers that are to become members.</param>
+/// <param name="MovedTo">The address of this server if it is not the configured one; otherwise none.</param>
+internal sealed record Routes(IReadOnlyList<Route> Members, ServerAddress MovedTo);
 
 /// <summary>Uses a stream as a connection.</summary>
 internal sealed class StreamConnection : ConnectionContext, IDuplexPipe

@@ -22,7 +22,7 @@ internal sealed partial class FaultyCluster
                 _network[server, other].Cut();
                 break;
             case FaultStepKind.Isolate:
-                Isolate(server);
+                _network.Isolate(server);
                 break;
             case FaultStepKind.Slow:
                 _network[server, other].Slow(_delay);
@@ -84,15 +84,6 @@ internal sealed partial class FaultyCluster
         }
     }
 
-    private void Isolate(int server)
-    {
-        for (int other = 0; other < _count; other++)
-        {
-            _network[server, other].Cut();
-            _network[other, server].Cut();
-        }
-    }
-
     private void Refuse(int server)
     {
         for (int other = 0; other < _count; other++)
@@ -105,7 +96,7 @@ internal sealed partial class FaultyCluster
     // Servers are gone at one moment, with all that they have sent and that has not arrived.
     private Task LoseAsync(int[] servers)
     {
-        Array.ForEach(servers, Isolate);
+        Array.ForEach(servers, _network.Isolate);
         Array.ForEach(servers, Refuse);
         return Task.WhenAll(servers.Select(server => CrashAsync(_cluster.Servers[server])));
     }
@@ -156,7 +147,7 @@ internal sealed partial class FaultyCluster
         Task first = WriteAsync(leader);
         await restored;
         await Task.WhenAll(first, second);
-        Isolate(leading);
+        _network.Isolate(leading);
         _isQuiet = false;
         await TicksAsync(LongTicks);
     }

@@ -4,6 +4,7 @@ using System.Diagnostics;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Faults;
 
@@ -19,6 +20,9 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
 
     private readonly TemporaryFolder _folder = new();
     private readonly ConcurrentDictionary<string, GatedLog> _logs = new(StringComparer.Ordinal);
+
+    // The servers that have led since their last start.
+    private readonly ConcurrentDictionary<LocalServer, bool> _led = new();
     private readonly SumHistory _history = new();
     private readonly FaultyNetwork _network;
     private readonly LocalCluster _cluster;
@@ -62,9 +66,14 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
     private static async Task<string?> RunOneAsync(int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled)
     {
         await using FaultyCluster world = new(servers, disabled);
+        using IDisposable subscription = world._cluster.Subscribe(world.NoteLeader);
         await world._cluster.StartAsync().WaitAsync(Quick.SafetyNet);
-        await world.AskUntilDoneAsync(0);
-        Task[] callers = [.. Enumerable.Range(0, servers).Select(server => Task.Run(() => world.CallAsync(server)))];
+        await world.ServeAsync(world._cluster.Servers[0]);
+        Task[] callers =
+        [
+            .. world._cluster.Servers.Select(server => Task.Run(() => world.CallAsync(server, isWriter: true))),
+            .. world._cluster.Servers.Select(server => Task.Run(() => world.CallAsync(server, isWriter: false))),
+        ];
         foreach (FaultStep step in steps)
         {
             if (world._history.Loss is null)
@@ -88,7 +97,8 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    // Each server has to serve again, unless a write is lost: a server that has it never agrees with the others.
+    // Each server has to serve again, unless a write is lost: a server that has it never agrees with the others. A follower
+    // only forwards, so each earlier leader also has to serve as the leader.
     private async Task MendAsync()
     {
         _network.Heal();
@@ -97,9 +107,25 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
             await ReturnAsync(server);
         }
 
-        for (int server = 0; server < _count; server++)
+        foreach (LocalServer server in _cluster.Servers)
         {
-            await AskUntilDoneAsync(server);
+            await ServeAsync(server);
+        }
+
+        foreach (LocalServer server in _led.Keys)
+        {
+            TransferLeadershipRequest transfer = new(server.Status.Id.Value, null);
+            await UntilDoneAsync(
+                $"{server.Name} did not lead again", async () => await server.RequestAsync(transfer) is TransferLeadershipReply);
+            await ServeAsync(server);
+        }
+    }
+
+    private void NoteLeader(LocalServer server, ServerEvent raised)
+    {
+        if (raised.Code.Action == EventAction.Lead)
+        {
+            _led[server] = true;
         }
     }
 
@@ -114,7 +140,6 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
 
     private void Configure(RaftServerOptions options)
     {
-        int number = int.Parse(options.Name.AsSpan(1), System.Globalization.CultureInfo.InvariantCulture) - 1;
         Quick.Configure(options);
         options.ElectionTimeout = Duration.Milliseconds(_count > 3 ? 400 : 200);
         options.HeartbeatInterval = Duration.Milliseconds(40);
@@ -123,8 +148,7 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         options.SnapshotEntries = 20;
         options.TrailingEntries = 4;
         options.InitialAutopilot = options.InitialAutopilot! with { CleanupDeadServers = false };
-        options.Address = FaultyNetwork.AddressOf(number);
-        options.Transport = received => _network.Connect(number, received);
+        _network.Attach(options);
         options.Engine = new DotNextEngine { LogOpened = log => TakeLog(options.Name, log) };
     }
 
@@ -147,6 +171,7 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         if (server.IsRunning)
         {
             await server.KillAsync().WaitAsync(Quick.SafetyNet);
+            _led.TryRemove(server, out _);
             if (_logs.TryRemove(server.Name, out GatedLog? log))
             {
                 LoseRest(Path.Combine(_folder.Path, server.Name, "dotnext", "log", "checkpoint"), log.DurableIndex);
@@ -174,29 +199,36 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         File.WriteAllBytes(file, checkpoint);
     }
 
-    // One caller for each server, so that a server without links delays only its own caller.
-    private async Task CallAsync(int server)
+    // Each server has its own callers, so that a server without links delays only them. The reader does not wait for the
+    // writer, so a fault finds a read under way and another one waiting.
+    private async Task CallAsync(LocalServer server, bool isWriter)
     {
-        using PeriodicTimer pace = new(_tick / 4);
+        using PeriodicTimer pace = new(isWriter ? _tick / 4 : _tick);
         for (int i = 0; !_isOver; i++)
         {
             if (!_isQuiet)
             {
-                await _history.AskAsync(_cluster.Servers[server], isCommand: i % 4 != 0);
+                await _history.AskAsync(server, isCommand: isWriter && i % 4 != 0);
             }
 
             await pace.WaitForNextTickAsync();
         }
     }
 
-    private async Task AskUntilDoneAsync(int server)
+    private async Task ServeAsync(LocalServer server)
+    {
+        await UntilDoneAsync($"no write got through {server.Name}", () => _history.AskAsync(server, isCommand: true));
+        await UntilDoneAsync($"no read got through {server.Name}", () => _history.AskAsync(server, isCommand: false));
+    }
+
+    private async Task UntilDoneAsync(string failure, Func<Task<bool>> attempt)
     {
         long start = Stopwatch.GetTimestamp();
-        while (_history.Loss is null && !await _history.AskAsync(_cluster.Servers[server], isCommand: true))
+        while (_history.Loss is null && !await attempt())
         {
             Assert.True(
                 Stopwatch.GetElapsedTime(start) < _patience,
-                $"no command got through server {server}: {string.Join("; ", _cluster.Servers.Select(one => one.Status))}");
+                $"{failure}: {string.Join("; ", _cluster.Servers.Select(one => one.Status))}");
             await TicksAsync(1);
         }
     }

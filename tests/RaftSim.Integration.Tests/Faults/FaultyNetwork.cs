@@ -18,12 +18,29 @@ internal sealed class FaultyNetwork(int servers)
     /// <summary>The link from one server to another.</summary>
     public Link this[int from, int to] => _links[(from * servers) + to];
 
+    /// <summary>Called on the sender's thread with its number, after it has sent a message.</summary>
+    public Action<int, Envelope> Sent { get; set; } = static (_, _) => { };
+
+    /// <summary>Lets nothing from a server and nothing for it arrive.</summary>
+    public void Isolate(int server)
+    {
+        for (int other = 0; other < servers; other++)
+        {
+            this[server, other].Cut();
+            this[other, server].Cut();
+        }
+    }
+
+    /// <summary>Connects the server with these options, whose name ends with its number from 1.</summary>
+    public void Attach(RaftServerOptions options)
+    {
+        int number = options.Name[1] - '1';
+        options.Address = AddressOf(number);
+        options.Transport = received => new Transport(this, number, _hub.Connect(AddressOf(number), received));
+    }
+
     /// <summary>Repairs all links.</summary>
     public void Heal() => Array.ForEach(_links, link => link.Heal());
-
-    /// <summary>Connects a server.</summary>
-    public ITransport Connect(int server, Action<Envelope> received) =>
-        new Transport(this, server, _hub.Connect(AddressOf(server), received));
 
     private static int NumberOf(ServerAddress address) => address.Value[1] - '1';
 
@@ -60,8 +77,12 @@ internal sealed class FaultyNetwork(int servers)
     private sealed class Transport(FaultyNetwork network, int server, LoopbackTransport inner)
         : IStreamTransport, IAsyncDisposable
     {
-        public bool TrySend(in Envelope envelope) =>
-            network[server, NumberOf(envelope.ToAddress)].IsCut || inner.TrySend(envelope);
+        public bool TrySend(in Envelope envelope)
+        {
+            bool isSent = network[server, NumberOf(envelope.ToAddress)].IsCut || inner.TrySend(envelope);
+            network.Sent(server, envelope);
+            return isSent;
+        }
 
         public void TakeStreams(Action<Stream>? opened) => inner.TakeStreams(opened);
 

@@ -4,7 +4,6 @@ using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Faults;
 
@@ -150,34 +149,9 @@ public sealed class GatedLogTests : IDisposable
         }
 
         await using GatedLog left = new(
-            Options(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
+            new LogFolder(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
         long[] terms = await left.ReadAsync(TermsOf.Instance, 1, 4, CancellationToken.None);
         Assert.Equal([1, 2, 2, 2], terms);
-    }
-
-    // Goal: a server does not start with old entries after some of those that were replacing them, as a crash can leave them.
-    [Theory]
-    [InlineData(new long[] { 1, 2, 1, 1 }, "entry 3 is older than the one before it")]
-    [InlineData(new long[] { 1, 1, 2, 2 }, null)]
-    public async Task Old_entries_after_newer_ones_are_found(long[] terms, string? expected)
-    {
-        await using (GatedLog log = Open(nameof(LogGuards.None)))
-        {
-            await using LogEntryProducer<BinaryLogEntry> entries = new(
-                [.. terms.Select(term => new BinaryLogEntry { Term = term, Content = new[] { (byte)term } })]);
-            await SendAsync(log, 1, entries);
-        }
-
-        await using GatedLog left = Open(nameof(LogGuards.None));
-        Exception? found = await Record.ExceptionAsync(() => left.ReadLastTermAsync(CancellationToken.None));
-        if (expected is not null)
-        {
-            Assert.Contains(expected, Assert.IsType<ServerFailedException>(found).Message, StringComparison.Ordinal);
-            return;
-        }
-
-        Assert.Null(found);
-        Assert.Equal((terms.Length, terms[^1]), (left.LastEntryIndex, left.LastTerm));
     }
 
     // Goal: the log is shortened at the second snapshot at the latest, even if snapshots come after few large entries.
@@ -199,15 +173,11 @@ public sealed class GatedLogTests : IDisposable
 
     private GatedLog Open(string disabled, CommittedEntries? entries = null) =>
         new(
-            Options(Path.Combine(_folder.Path, "log")),
+            new LogFolder(Path.Combine(_folder.Path, "log")),
             entries ?? new CommittedEntries(_members, static () => { }))
         {
             Disabled = Enum.Parse<LogGuards>(disabled),
         };
-
-    // The memory of the process, as servers use it: only what is flushed is on the disk.
-    private static WriteAheadLog.Options Options(string folder) =>
-        new() { Location = folder, MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory };
 
     private static async Task AppendAsync(GatedLog log, params int[] numbers)
     {

@@ -14,7 +14,8 @@ public sealed class ScheduleTests
     private const int Steps = 4;
     private const int SchedulesMax = 40;
 
-    // Goal: under any faults of servers and links, no acknowledged write is lost, no read is stale, and the cluster recovers.
+    // Goal: under any faults of servers and links, no acknowledged write is lost, no read is stale, and afterwards every
+    // server answers reads and writes again.
     [Property(MaxTest = 200, EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
         Assert.Null(await FaultyCluster.RunAsync(isLarge ? Large : Small, steps));

@@ -99,12 +99,7 @@ public sealed class DotNextClusterTests : IDisposable
         await using LocalCluster cluster = await Quick.StartAsync(
             Servers,
             stateMachine: _ => new SumMachine(),
-            configure: options =>
-            {
-                int number = options.Name[1] - '1';
-                options.Address = FaultyNetwork.AddressOf(number);
-                options.Transport = received => network.Connect(number, received);
-            },
+            configure: network.Attach,
             engine: engine);
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));

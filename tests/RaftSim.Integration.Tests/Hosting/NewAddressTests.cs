@@ -11,17 +11,22 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// </summary>
 public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 {
+    private const int SnapshotEntries = 20;
+
     private readonly TemporaryFolder _folder = new();
     private readonly LoopbackHub _hub = new();
     private readonly Channel<bool> _events = Channel.CreateUnbounded<bool>();
     private readonly List<ServerHost> _hosts = [];
     private readonly List<(string Address, ServerEvent Event)> _raised = [];
+    private string _engine = Engines.Builtin;
 
     // Goal: after a whole cluster returns at new addresses, it has a leader and its data, and the configuration
     // contains the new addresses.
-    [Fact]
-    public async Task A_cluster_whose_servers_all_have_new_addresses_goes_on()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_cluster_whose_servers_all_have_new_addresses_goes_on(string engine)
     {
+        _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];
         await WriteAsync(StartAll(old), 1);
         await StopAllAsync();
@@ -32,10 +37,45 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).SequenceEqual(moved));
     }
 
-    // Goal: two servers find each other after they have swapped their addresses.
-    [Fact]
-    public async Task A_cluster_whose_servers_have_swapped_addresses_goes_on()
+    // Goal: a cluster that has moved is an ordinary cluster. It restarts from snapshots, a new server can take the address
+    // that another one had before, and it can move again.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_cluster_that_has_moved_can_replace_a_server_and_move_again(string engine)
     {
+        _engine = engine;
+        await WriteAsync(StartAll(["a:1", "b:1", "c:1"]), 1);
+        await StopAllAsync();
+        string[] moved = ["a:2", "c:1", "b:1"];
+        ServerHost[] servers = StartAll(moved);
+        await UntilAsync(async () => (await AddressesAsync(servers[0])).SequenceEqual(moved));
+        for (int i = 0; i < SnapshotEntries * 2; i++)
+        {
+            await UntilAsync(async () => await servers[0].RequestAsync(SumMachine.Add(0)) is CommandReply);
+        }
+
+        await StopAllAsync();
+        Directory.Delete(Path.Combine(_folder.Path, "c"), recursive: true);
+        servers = StartAll(moved);
+        await WriteAsync(servers, 2);
+        await UntilAsync(async () =>
+            await servers[2].RequestAsync(new TransferLeadershipRequest(servers[2].Status.Id.Value, null))
+                is TransferLeadershipReply);
+        await WriteAsync(servers, 3);
+
+        await StopAllAsync();
+        string[] again = ["a:3", "b:3", "c:3"];
+        servers = StartAll(again);
+        await WriteAsync(servers, 4);
+        await UntilAsync(async () => (await AddressesAsync(servers[0])).Order().SequenceEqual(again));
+    }
+
+    // Goal: two servers find each other after they have swapped their addresses.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_cluster_whose_servers_have_swapped_addresses_goes_on(string engine)
+    {
+        _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];
         await WriteAsync(StartAll(old), 1);
         await StopAllAsync();
@@ -47,9 +87,11 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     }
 
     // Goal: a single server becomes leader at its new address, and reports that address.
-    [Fact]
-    public async Task A_lone_server_corrects_its_own_address()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_lone_server_corrects_its_own_address(string engine)
     {
+        _engine = engine;
         await WriteAsync(StartAll(["a:1"]), 1);
         await StopAllAsync();
         ServerHost[] servers = StartAll(["a:2"]);
@@ -57,23 +99,30 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).SequenceEqual(["a:2"]));
     }
 
-    // Goal: one of three servers returns at an address that the others do not know. They accept it, and it votes again.
-    [Fact]
-    public async Task A_server_that_returns_at_an_unlisted_address_votes_again()
+    // Goal: one of three servers returns at an address that the others do not know. They accept it, and it votes
+    // and can lead again.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_server_that_returns_at_an_unlisted_address_votes_again(string engine)
     {
+        _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
         await servers[2].StopAsync().WaitAsync(Quick.SafetyNet);
         servers[2] = Start("c", "c:2", ["a:1", "b:1", "c:2"]);
         await UntilAsync(async () => (await VotersAsync(servers[0])).Order().SequenceEqual(["a:1", "b:1", "c:2"]));
+        await UntilAsync(async () =>
+            await servers[2].RequestAsync(new TransferLeadershipRequest(null, "c:2")) is TransferLeadershipReply);
         await WriteAsync([servers[2]], 2);
     }
 
     // Goal: a copy of a data folder that runs alongside its original is never accepted, and both servers report the reason.
-    [Fact]
-    public async Task A_copy_beside_its_original_is_rejected_on_both_sides()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_copy_beside_its_original_is_rejected_on_both_sides(string engine)
     {
+        _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
@@ -111,6 +160,9 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         {
             Name = folder,
             Address = address,
+            Engine = Engines.Of(_engine),
+            SnapshotEntries = SnapshotEntries,
+            TrailingEntries = 2,
             DataFolder = Path.Combine(_folder.Path, folder),
             Transport = received => _hub.Connect(address, received),
         };

@@ -8,25 +8,40 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests the connections of servers with DotNext.</summary>
 public sealed class StreamConnectionsTests
 {
+    private static readonly DiskId _caller = new(1, 1);
+    private static readonly DiskId _server = new(2, 2);
+
     // Goal: a server with an emptied folder does not vote or acknowledge entries in the name of its earlier
     // installation, because it refuses connections that are meant for the earlier folder.
     [Fact]
     public async Task A_server_answers_only_for_its_own_data_folder()
     {
-        DiskId former = new(1, 1);
-        DiskId emptied = new(2, 2);
+        await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(meant: new(3, 3), movedTo: default));
+        await ConnectAsync(_server, movedTo: default);
+    }
+
+    // Goal: a copy of a server cannot ask for votes in the name of the original. A server accepts a caller that is not at its
+    // configured address only from the address that counts for it.
+    [Fact]
+    public async Task A_caller_that_has_moved_is_accepted_only_from_its_place()
+    {
+        await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(_server, new("copy:1")));
+        await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(new(3, 3), new("a:2")));
+        await ConnectAsync(_server, new("a:2"));
+    }
+
+    private static async Task ConnectAsync(DiskId meant, ServerAddress movedTo)
+    {
         LoopbackHub hub = new();
-        await using LoopbackTransport caller = hub.Connect(new("a:1"), static _ => { });
-        await using LoopbackTransport server = hub.Connect(new("b:1"), static _ => { });
-        await using IConnectionListener listener = await new StreamConnections(server, emptied, static _ => default)
-            .BindAsync(MemberFile.EndPointOf(server.Address));
+        await using LoopbackTransport caller = hub.Connect(new("a:2"), static _ => { });
+        await using LoopbackTransport server = hub.Connect(new("b:2"), static _ => { });
+        StreamConnections accepting = new(server, _server) { Routes = new([new("a:1", _caller, caller.Address)], default) };
+        StreamConnections calling = new(caller, _caller) { Routes = new([new("b:1", meant, server.Address)], movedTo) };
+        await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
 
-        await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(former));
-        await using ConnectionContext connection = await ConnectAsync(emptied);
+        await using ConnectionContext connection =
+            await calling.ConnectAsync(MemberList.EndPointOf("b:1")).AsTask().WaitAsync(Quick.SafetyNet);
+
         Assert.NotNull(await listener.AcceptAsync().AsTask().WaitAsync(Quick.SafetyNet));
-
-        Task<ConnectionContext> ConnectAsync(DiskId disk) =>
-            new StreamConnections(caller, new(3, 3), _ => disk)
-                .ConnectAsync(MemberFile.EndPointOf(server.Address)).AsTask().WaitAsync(Quick.SafetyNet);
     }
 }

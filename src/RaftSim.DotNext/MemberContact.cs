@@ -1,0 +1,43 @@
+using DotNext.Diagnostics;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// What a leader has learned about one member since its election. DotNext calls its failure detector after each answer.
+/// This one only records the answers, because autopilot decides which servers are removed.
+/// </summary>
+internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTime> clock) : IFailureDetector
+{
+    private long _match;
+    private long _answeredAt = -1;
+
+    /// <summary>The term of the leader.</summary>
+    public long Term { get; } = term;
+
+    /// <summary>The last index that the member has on disk.</summary>
+    public long Match => Volatile.Read(ref _match);
+
+    /// <summary>The time of the member's last answer; <see langword="null"/> if it never answered.</summary>
+    public MonoTime? AnsweredAt => Volatile.Read(ref _answeredAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
+
+    /// <inheritdoc/>
+    public bool IsHealthy => true;
+
+    /// <inheritdoc/>
+    public bool IsMonitoring => true;
+
+    /// <inheritdoc/>
+    public void ReportHeartbeat()
+    {
+        Volatile.Write(ref _answeredAt, clock().Nanos);
+        if (confirmed() is > 0 and var index)
+        {
+            Volatile.Write(ref _match, index);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Reset()
+    {
+    }
+}

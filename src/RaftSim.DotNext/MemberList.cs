@@ -1,0 +1,112 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Net;
+using DotNext.Buffers;
+using DotNext.IO;
+using DotNext.Net;
+using DotNext.Net.Cluster.Consensus.Raft.Membership;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// The members of a cluster as DotNext stores and sends them: their number, then their endpoints. An endpoint only holds the
+/// name of a member (see <see cref="NamedConfiguration"/>).
+/// </summary>
+internal sealed class MemberList : IClusterConfiguration<EndPoint>
+{
+    private readonly ImmutableHashSet<EndPoint> _members;
+
+    private MemberList(ImmutableHashSet<EndPoint> members)
+    {
+        _members = members;
+        BufferWriterSlim<byte> writer = new(initialCapacity: 256);
+        try
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(sizeof(int)), members.Count);
+            writer.Advance(sizeof(int));
+            foreach (EndPoint member in members)
+            {
+                writer.WriteEndPoint(member);
+            }
+
+            Bytes = writer.WrittenSpan.ToArray();
+        }
+        finally
+        {
+            writer.Dispose();
+        }
+    }
+
+    /// <inheritdoc/>
+    public IReadOnlySet<EndPoint> Members => _members;
+
+    /// <summary>The encoded list.</summary>
+    public ReadOnlyMemory<byte> Bytes { get; }
+
+    /// <inheritdoc/>
+    public bool IsReusable => true;
+
+    /// <inheritdoc/>
+    public long? Length => Bytes.Length;
+
+    /// <summary>Converts a name to an endpoint for DotNext. Only <see cref="StreamConnections"/> can resolve it.</summary>
+    public static EndPoint EndPointOf(string name) => new DnsEndPoint(name, 0);
+
+    /// <summary>Returns the name in an endpoint.</summary>
+    public static string NameOf(EndPoint endPoint) => ((DnsEndPoint)endPoint).Host;
+
+    /// <summary>Lists the members with these names.</summary>
+    public static MemberList Of(IEnumerable<string> names) => new([.. names.Select(EndPointOf)]);
+
+    /// <summary>Reads an encoded list.</summary>
+    public static MemberList Decode(ReadOnlyMemory<byte> bytes)
+    {
+        SequenceReader reader = new(bytes);
+        List<EndPoint> members = [];
+        for (int count = reader.ReadLittleEndian<int>(); count > 0; count--)
+        {
+            members.Add(reader.ReadEndPoint());
+        }
+
+        return new([.. members]);
+    }
+
+    /// <summary>Reads a list from a message; <see langword="null"/> if it is not valid.</summary>
+    public static MemberList? TryDecode(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return Decode(bytes) is { Members.Count: > 0 } list && list.Members.All(static one => one is DnsEndPoint)
+                ? list
+                : null;
+        }
+        catch (Exception e) when (e is IOException or ArgumentException or NotSupportedException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether this is the only member.</summary>
+    public bool IsOnly(string name) => _members.Count == 1 && _members.Contains(EndPointOf(name));
+
+    /// <inheritdoc/>
+    public IClusterConfiguration<EndPoint> Add(EndPoint address) => With(_members.Add(address));
+
+    /// <inheritdoc/>
+    public IClusterConfiguration<EndPoint> Remove(EndPoint address) => With(_members.Remove(address));
+
+    /// <inheritdoc/>
+    public bool TryGetMemory(out ReadOnlyMemory<byte> memory)
+    {
+        memory = Bytes;
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask WriteToAsync<TWriter>(TWriter writer, CancellationToken token)
+        where TWriter : IAsyncBinaryWriter =>
+        writer.Invoke(Bytes, token);
+
+    // DotNext compares the references to see whether anything has changed.
+    private MemberList With(ImmutableHashSet<EndPoint> members) => members == _members ? this : new(members);
+}

@@ -1,0 +1,110 @@
+using Google.Protobuf;
+using RaftSim.Raft;
+using RaftSim.Wire;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// A configuration with the name by which DotNext knows each server. The name is the address at which the server was added.
+/// It stays when the server moves, so a move changes neither DotNext's members nor the votes that it has stored.
+/// </summary>
+internal sealed class NamedConfiguration
+{
+    // A field that the configuration's schema reserves for engines. It has the names in the order of the servers, and is left
+    // out while each name is the address.
+    private static readonly uint _namesTag = WireFormat.MakeTag(1_000, WireFormat.WireType.LengthDelimited);
+
+    private NamedConfiguration(Configuration configuration, IReadOnlyList<string> names, ReadOnlyMemory<byte> payload)
+    {
+        Configuration = configuration;
+        Servers = [.. names.Zip(configuration.Servers.ToArray())];
+        Payload = payload;
+    }
+
+    /// <summary>The configuration without servers.</summary>
+    public static NamedConfiguration Empty { get; } = Encode(Configuration.Empty, []);
+
+    /// <summary>The configuration.</summary>
+    public Configuration Configuration { get; }
+
+    /// <summary>The servers with their names.</summary>
+    public IReadOnlyList<(string Name, ConfiguredServer Server)> Servers { get; }
+
+    /// <summary>The names.</summary>
+    public IEnumerable<string> Names => Servers.Select(static one => one.Name);
+
+    /// <summary>The encoded form, for an entry or a snapshot.</summary>
+    public ReadOnlyMemory<byte> Payload { get; }
+
+    /// <summary>Reads an encoded configuration, and keeps a copy of the bytes.</summary>
+    public static NamedConfiguration Decode(ReadOnlyMemory<byte> payload)
+    {
+        byte[] bytes = payload.ToArray();
+        Configuration configuration = WireCodec.Configurations.Decode(bytes);
+        List<string> names = [];
+
+        // The first byte is the version of the format.
+        using CodedInputStream fields = new(bytes, 1, bytes.Length - 1);
+        while (fields.ReadTag() is > 0 and var tag)
+        {
+            if (tag == _namesTag)
+            {
+                names.Add(fields.ReadString());
+            }
+            else
+            {
+                fields.SkipLastField();
+            }
+        }
+
+        return new(configuration, names.Count == configuration.Servers.Length ? names : AddressesOf(configuration), bytes);
+    }
+
+    /// <summary>Reads a configuration from a message; <see langword="null"/> if it is not valid.</summary>
+    public static NamedConfiguration? TryDecode(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return Decode(payload) is { Servers.Count: > 0 } valid && !valid.Names.Any(string.IsNullOrEmpty) ? valid : null;
+        }
+        catch (InvariantException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Names the servers of the next configuration. Those that stay keep their names.</summary>
+    public NamedConfiguration Next(Configuration changed) => Encode(
+        changed, [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server))]);
+
+    /// <summary>Returns the name of the server with a data folder; <see langword="null"/> if it is not listed.</summary>
+    public string? NameOf(DiskId disk) => Servers.FirstOrDefault(one => one.Server.Disk == disk).Name;
+
+    /// <summary>Returns the server with a name, or the default.</summary>
+    public ConfiguredServer Find(string? name) =>
+        Servers.FirstOrDefault(one => string.Equals(one.Name, name, StringComparison.Ordinal)).Server;
+
+    private static string[] AddressesOf(Configuration configuration) =>
+        [.. configuration.Servers.ToArray().Select(static server => server.Address.Value)];
+
+    private static NamedConfiguration Encode(Configuration configuration, string[] names)
+    {
+        using MemoryStream payload = new();
+        payload.Write(WireCodec.Configurations.Encode(configuration).Span);
+        if (!names.SequenceEqual(AddressesOf(configuration), StringComparer.Ordinal))
+        {
+            using CodedOutputStream fields = new(payload, leaveOpen: true);
+            foreach (string name in names)
+            {
+                fields.WriteTag(_namesTag);
+                fields.WriteString(name);
+            }
+        }
+
+        return new(configuration, names, payload.ToArray());
+    }
+
+    // The address may be the name of a server that has moved away from it.
+    private string NewName(in ConfiguredServer server) =>
+        Find(server.Address.Value).Id.IsNone ? server.Address.Value : $"{server.Address}/{server.Disk}";
+}
