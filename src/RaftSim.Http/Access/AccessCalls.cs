@@ -15,9 +15,6 @@ internal readonly record struct Found(LogIndex? Index, Func<Answer> Answer);
 /// <param name="time">The clock.</param>
 internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvider time)
 {
-    // Leaves room in a command for the record's name, and for the expired tokens that a new one takes away.
-    private const int ValueBytesMax = Limits.CommandBytesMax - (16 << 10);
-
     /// <summary>The result of a read that the sender has no right to.</summary>
     public static Found Denied => new(null, static () => Answer.Error(StatusCodes.Status403Forbidden, "Permission denied"));
 
@@ -45,15 +42,14 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
     public static Task<Answer> WriteAsync(
         ApiRequest request, IReadOnlyList<RecordWrite> writes, Func<LogIndex, Answer> answer, Answer? conflict = null)
     {
-        if (writes[0].Value is { Length: > ValueBytesMax } value)
+        WriteRecordsRequest write = new(writes);
+        if (write.SizeProblem() is { } problem)
         {
-            return Task.FromResult(Answer.Error(
-                StatusCodes.Status413PayloadTooLarge,
-                $"not written: it takes {value.Length} bytes, and a token or policy may take at most {ValueBytesMax}"));
+            return Task.FromResult(Answer.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {problem}"));
         }
 
         string full = $"all tokens and policies together would take more than {Limits.RecordBytesMax} bytes";
-        return ApiCalls.AskAsync(request, new WriteRecordsRequest(writes), (WriteRecordsReply reply) =>
+        return ApiCalls.AskAsync(request, write, (WriteRecordsReply reply) =>
         {
             if (!reply.Applied)
             {
@@ -77,10 +73,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         {
             try
             {
-                return !methods.Split(' ').Contains(request.Method, StringComparer.Ordinal) ? ApiCalls.WrongMethod
-                    : !calls.NeedTokens && !isAlwaysOn ? Bad("ACL support disabled")
-                    : request.Method is not "GET" && ApiCalls.Refusal(request) is { } refusal ? refusal
-                    : await answer(request).ConfigureAwait(false);
+                return Objection(request, methods, isAlwaysOn) ?? await answer(request).ConfigureAwait(false);
             }
             catch (FormatException e)
             {
@@ -169,4 +162,13 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
             await copy.WhenChangedAsync(known.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    // A read checks its parameters before the rights, as in Nomad. No body is read without the rights.
+    private Answer? Objection(ApiRequest request, string methods, bool isAlwaysOn) => request.Method switch
+    {
+        var method when !methods.Split(' ').Contains(method, StringComparer.Ordinal) => ApiCalls.WrongMethod,
+        _ when !calls.NeedTokens && !isAlwaysOn => Bad("ACL support disabled"),
+        "GET" => null,
+        _ => ApiCalls.Refusal(request),
+    };
 }

@@ -21,8 +21,8 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
         Place? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
         List<Stored<StoredToken>> rest =
         [
-            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-                .Where(token => first is null || order.Compare(PlaceOf(token), first.Value) >= 0)
+            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
+                    && (first is null || order.Compare(PlaceOf(token), first.Value) >= 0))
                 .OrderBy(PlaceOf, order),
         ];
         int size = int.Parse(query.NonEmpty("per_page") ?? "0", CultureInfo.InvariantCulture);
@@ -33,10 +33,12 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
         Place PlaceOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
 
         // A text that names no place comes after all tokens.
-        Place Parse(string text) => prefix.Length > 0 ? new(0, text)
-            : text.Split('.', 2) is [var index, .. var id] && Strconv.TryParseUint64(index, out ulong number, out _)
-                ? new(number, string.Concat(id))
-                : new(ulong.MaxValue, "");
+        Place Parse(string text) => text.Split('.', 2) switch
+        {
+            _ when prefix.Length > 0 => new(0, text),
+            [var index, .. var id] when Strconv.TryParseUint64(index, out ulong number, out _) => new(number, string.Concat(id)),
+            _ => new(ulong.MaxValue, ""),
+        };
     }
 
     private readonly record struct Place(ulong Index, string Id);

@@ -63,10 +63,13 @@ internal sealed record TokenRequest(
     private static DateTimeOffset? TimeOf(string text)
     {
         bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
-        return text is [_, _, _, _, '-', _, _, '-', _, _, 'T', ..] && hasZone
-            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
-            ? time == DateTimeOffset.MinValue ? null : time
-            : throw new FormatException($"ExpirationTime {UserText.Shown(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
+        if (text is not [_, _, _, _, '-', _, _, '-', _, _, 'T', ..] || !hasZone
+            || !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time))
+        {
+            throw new FormatException($"ExpirationTime {UserText.Shown(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
+        }
+
+        return time == DateTimeOffset.MinValue ? null : time;
     }
 
     // Go's clients send the lifetime as text or as nanoseconds.
@@ -74,9 +77,12 @@ internal sealed record TokenRequest(
     {
         const string Field = "ExpirationTTL";
         string text = fields.KindOf(Field) is "number" ? fields.Number(Field) + "ns" : fields.Text(Field);
-        return text.Length == 0 ? Duration.Zero
-            : Duration.TryParse(text, out Duration ttl, out string reason) ? ttl
-            : throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Shown(text)}");
+        if (Duration.TryParse(text.Length == 0 ? "0" : text, out Duration ttl, out string reason))
+        {
+            return ttl;
+        }
+
+        throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Shown(text)}");
     }
 
     private string? Problem() => (Type, HasLinks: Policies.Length > 0 || Role is not null) switch
@@ -88,10 +94,11 @@ internal sealed record TokenRequest(
         _ => "token type must be client or management",
     };
 
-    private string? ProblemOfNew(DateTimeOffset now) =>
-        Ttl < Duration.Zero ? $"token expiration TTL '{Ttl}' should not be negative"
-        : End < now ? "expiration time cannot be before create time"
-        : null;
+    private string? ProblemOfNew(DateTimeOffset now) => Ttl.Nanos switch
+    {
+        < 0 => $"token expiration TTL '{Ttl}' should not be negative",
+        _ => End < now ? "expiration time cannot be before create time" : null,
+    };
 
     // A token of version 0.1 has no lifetime stored, so its end must tell whether this is the same.
     private string? ProblemOfChange(StoredToken before)
@@ -100,9 +107,12 @@ internal sealed record TokenRequest(
         bool isSameTtl = before.TtlNanos is { } nanos
             ? nanos == Ttl.Nanos
             : Ttl == Duration.Zero || change?.Duration() < TimeSpan.FromSeconds(1);
-        return before.IsGlobal != IsGlobal ? "cannot toggle global mode"
-            : !isSameTtl ? "cannot update expiration TTL"
-            : End is not null && End != before.ExpirationTime ? "cannot update expiration time"
-            : null;
+        return (before.IsGlobal == IsGlobal, isSameTtl, End is null || End == before.ExpirationTime) switch
+        {
+            (false, _, _) => "cannot toggle global mode",
+            (_, false, _) => "cannot update expiration TTL",
+            (_, _, false) => "cannot update expiration time",
+            _ => null,
+        };
     }
 }

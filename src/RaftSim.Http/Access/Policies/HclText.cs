@@ -66,9 +66,14 @@ internal sealed partial class HclText
             throw Wrong($"at most {HclItem.DepthMax} levels of blocks and lists");
         }
 
-        return Skip('{') ? new(Items: ReadItems('}', depth + 1))
-            : Skip('[') ? new(List: ReadList(depth + 1))
-            : new(Current switch { '"' => ReadString(), '<' => ReadHereDocument(), _ => ReadLiteral() });
+        return Current switch
+        {
+            '{' when Skip('{') => new(Items: ReadItems('}', depth + 1)),
+            '[' when Skip('[') => new(List: ReadList(depth + 1)),
+            '"' => new(ReadString()),
+            '<' => new(ReadHereDocument()),
+            _ => new(ReadLiteral()),
+        };
     }
 
     private List<HclValue> ReadList(int depth)
@@ -79,7 +84,10 @@ internal sealed partial class HclText
             if (!Skip(','))
             {
                 list.Add(ReadValue(depth));
-                _ = Next() is ',' or ']' ? true : throw Wrong("',' or ']'");
+                if (Next() is not (',' or ']'))
+                {
+                    throw Wrong("',' or ']'");
+                }
             }
         }
 
@@ -122,7 +130,12 @@ internal sealed partial class HclText
                 throw Wrong("'\"'");
             }
 
-            braces += Current == '{' && (braces > 0 || _text[_at - 1] == '$') ? 1 : Current == '}' && braces > 0 ? -1 : 0;
+            braces += Current switch
+            {
+                '{' when braces > 0 || _text[_at - 1] == '$' => 1,
+                '}' when braces > 0 => -1,
+                _ => 0,
+            };
             _string.Append(Current == '\\' ? ReadEscape() : Current);
         }
 
@@ -156,7 +169,12 @@ internal sealed partial class HclText
     private string ReadHereDocument()
     {
         ReadOnlySpan<char> start = ReadLine().TrimEnd('\r');
-        ReadOnlySpan<char> name = start.StartsWith("<<-") ? start[3..] : start.StartsWith("<<") ? start[2..] : [];
+        ReadOnlySpan<char> name = start switch
+        {
+            ['<', '<', '-', .. var rest] => rest,
+            ['<', '<', .. var rest] => rest,
+            _ => [],
+        };
         bool isName = !name.IsEmpty && name.ToArray().All(static letter => char.IsLetterOrDigit(letter) || letter == '_');
         int first = _at;
         while (isName && Current != End)

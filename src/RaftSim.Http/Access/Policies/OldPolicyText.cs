@@ -40,11 +40,13 @@ internal sealed class OldPolicyText
             + Block("node", AccessRights.NodeRead, AccessRights.NodeWrite)
             + Block("agent", AccessRights.AgentRead, AccessRights.AgentWrite);
 
-        string Block(string type, AccessRights read, AccessRights write)
+        string Block(string type, AccessRights read, AccessRights write) => rules switch
         {
-            string policy = rules.Denies.HasFlag(read) ? "deny" : rules.Allows.HasFlag(write) ? "write" : "read";
-            return (rules.Allows | rules.Denies).HasFlag(read) ? $"{type} {{ policy = \"{policy}\" }}\n" : "";
-        }
+            _ when rules.Denies.HasFlag(read) => $"{type} {{ policy = \"deny\" }}\n",
+            _ when rules.Allows.HasFlag(write) => $"{type} {{ policy = \"write\" }}\n",
+            _ when rules.Allows.HasFlag(read) => $"{type} {{ policy = \"read\" }}\n",
+            _ => "",
+        };
     }
 
     private static PolicyRules RulesOf(string type, SortedDictionary<string, IReadOnlyList<string>> values)
