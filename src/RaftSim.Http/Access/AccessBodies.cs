@@ -94,7 +94,7 @@ internal static class AccessBodies
         }
     }
 
-    // Changes with the content, so that clients can tell whether it has changed.
+    // Clients compare it to see whether the content has changed.
     private static string HashOf(string[] parts) =>
         Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))));
 

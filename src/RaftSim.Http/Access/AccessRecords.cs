@@ -84,7 +84,7 @@ internal static class AccessRecords
     /// <typeparam name="T">The type of the content.</typeparam>
     public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, _json);
 
-    /// <summary>Reads a record whose name starts with the prefix.</summary>
+    /// <summary>Reads a record, and removes the prefix from its name.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
     public static Stored<T> Read<T>(ClusterRecord record, string prefix) => new(
         record.Name[prefix.Length..], JsonSerializer.Deserialize<T>(record.Value.Span)!, record.CreateIndex, record.ModifyIndex);

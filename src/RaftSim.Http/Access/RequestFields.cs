@@ -43,7 +43,7 @@ internal sealed class RequestFields
     /// <summary>Returns a truth value.</summary>
     public bool Flag(string name) => Find(name, "bool", "bool") is [(byte)'t', ..];
 
-    /// <summary>Returns an object, or <see langword="null"/> if there is none.</summary>
+    /// <summary>Returns an object, or <see langword="null"/> if it is missing.</summary>
     public RequestFields? Fields(string name) => Find(name, "object", $"structs.{name}") is { } json ? new(json, name) : null;
 
     /// <summary>Returns a list of strings.</summary>

@@ -100,7 +100,7 @@ internal sealed record TokenRequest(
         _ => End < now ? "expiration time cannot be before create time" : null,
     };
 
-    // A token of version 0.1 has no lifetime stored, so its end must tell whether this is the same.
+    // A token of version 0.1 has no lifetime stored, so it is derived from its end.
     private string? ProblemOfChange(StoredToken before)
     {
         TimeSpan? change = before.ExpirationTime - before.CreateTime - Ttl.ToTimeSpan();

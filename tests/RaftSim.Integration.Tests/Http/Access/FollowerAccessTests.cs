@@ -1,5 +1,4 @@
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
@@ -29,14 +28,13 @@ public sealed class FollowerAccessTests
         }
     }
 
-    // Goal: a follower that is cut off shows its page to a valid token, even if it has never seen that token, and to no other.
+    // Goal: a server that is cut off shows its page to a valid token, even if it has never seen that token, and to no other.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_follower_that_is_cut_off_knows_its_tokens(string engine)
+    public async Task A_server_that_is_cut_off_knows_its_tokens(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        LocalServer[] followers = [.. cluster.Servers.Where(static server => server.Status.Role != RaftRole.Leader)];
-        foreach (LocalServer server in followers)
+        foreach (LocalServer server in cluster.Servers)
         {
             await Quick.UntilAsync(cluster, async () =>
                 (await server.RequestAsync(new GetRecordsRequest("", Stale: true)) as RecordsReply)?.Records is [var one, ..]
@@ -44,8 +42,8 @@ public sealed class FollowerAccessTests
                     : null);
         }
 
-        Array.ForEach(followers, static server => server.CutOff());
-        await Task.WhenAll(followers.Select(async server =>
+        cluster.Servers.ToList().ForEach(static server => server.CutOff());
+        await Task.WhenAll(cluster.Servers.Select(async server =>
         {
             await using GuardedApi api = await OfAsync(server);
             Assert.Equal(200, (await api.GetAsync("/ui/state")).Status);

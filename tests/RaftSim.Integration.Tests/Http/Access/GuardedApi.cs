@@ -7,7 +7,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Http.Access;
 
-/// <summary>The API of one server with access control. Requests carry the first management token unless told otherwise.</summary>
+/// <summary>The API of one server with access control. Requests carry the first management token by default.</summary>
 internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposable
 {
     public const string Manager = "2b778dd9-f5f1-4f29-b4b4-9a5fa948757a";

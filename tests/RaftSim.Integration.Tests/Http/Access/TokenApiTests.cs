@@ -112,7 +112,8 @@ public sealed class TokenApiTests
     [InlineData(true)]
     public async Task A_list_waits_for_its_next_change(bool isWrapped)
     {
-        await using GuardedApi api = await AloneAsync(isWrapped ? server => new WatchedServer(server, (_, reply) => reply) : null);
+        await using GuardedApi api = await AloneAsync(
+            isWrapped ? server => new WatchedServer(server, (_, reply) => reply) : null);
         string index = (await api.PutPolicyAsync("ops")).Header("X-Nomad-Index")!;
         Task<Reply> policies = api.GetAsync($"policies?index={index}");
         await api.NewTokenAsync();
@@ -159,7 +160,7 @@ public sealed class TokenApiTests
         }
     }
 
-    // Goal: when tokens and policies have no more room, the caller learns so, and deleting makes room.
+    // Goal: when tokens and policies fill their space, the reply says so, and deleting makes room.
     [Fact]
     public async Task A_full_store_refuses_in_one_line()
     {
