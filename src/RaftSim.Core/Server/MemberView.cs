@@ -81,9 +81,11 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         && (later.Member.Address.IsSameAs(left.Member.Address)
             || (left.Member.Node is not Unknown && string.Equals(later.Member.Node, left.Member.Node, StringComparison.Ordinal)));
 
-    private static NodeStatus StatusOf(Sighting server, Configuration configuration) => server.IsAlive
-        ? NodeStatus.Alive
-        : configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
+    private static NodeStatus StatusOf(Sighting server, Configuration configuration)
+    {
+        NodeStatus silent = configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
+        return server.IsAlive ? NodeStatus.Alive : silent;
+    }
 
     private AgentMember Describe(ServerId id, ServerAddress address, Announcement? announcement) =>
         new(id, announcement?.MemberName ?? (names.At(address) is { Length: > 0 } name ? name : Unknown), address, default)
