@@ -117,11 +117,12 @@ internal sealed class PipelineCall
         ServerReply reply;
         try
         {
-            reply = ProtocolMap.FromMessage(message) is not { } request
-                ? new ErrorReply(ServerErrorKind.Refused, "this release does not know the request")
-                : CallGuard.Denial(request, rights) is { } denial
-                    ? _denial = denial
-                    : await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false);
+            reply = ProtocolMap.FromMessage(message) switch
+            {
+                null => new ErrorReply(ServerErrorKind.Refused, "this release does not know the request"),
+                var request when CallGuard.Denial(request, rights) is { } denial => _denial = denial,
+                var request => await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false),
+            };
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
         {

@@ -46,7 +46,7 @@ public static class StateMachineEndpoints
     public static IEndpointConventionBuilder MapStateMachine(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
-        IEndpointConventionBuilder calls = endpoints.MapGrpcService<StateMachineService>();
+        GrpcServiceEndpointConventionBuilder calls = endpoints.MapGrpcService<StateMachineService>();
         CallGuard guard = endpoints.ServiceProvider.GetRequiredService<CallGuard>();
         calls.Add(call =>
         {

@@ -7,7 +7,6 @@ using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Campaigns;
-using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Integration.Tests.Cli;
 

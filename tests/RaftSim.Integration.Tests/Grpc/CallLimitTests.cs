@@ -128,7 +128,7 @@ public sealed class CallLimitTests : IDisposable
     public async Task A_compressed_message_has_the_same_limit(int bytes, StatusCode expected)
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);
-        using MemoryStream compressed = new();
+        await using MemoryStream compressed = new();
         await using (GZipStream gzip = new(compressed, CompressionLevel.Fastest, leaveOpen: true))
         {
             new ApplyRequest { Command = UnsafeByteOperations.UnsafeWrap(new byte[bytes]) }.WriteTo(gzip);

@@ -62,7 +62,7 @@ public sealed class ArchiveFuzzTests
     public void A_length_in_the_state_reserves_no_memory(bool isOfManifest, int length)
     {
         byte[] state = [.. _state];
-        int manifest = SnapshotArchive.HeadBytes;
+        const int manifest = SnapshotArchive.HeadBytes;
         int session = manifest + sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(state.AsSpan(manifest));
         BinaryPrimitives.WriteInt32LittleEndian(state.AsSpan(isOfManifest ? manifest : session), length);
         RequireCheapRefusal(Of(state), 2 << 20);
@@ -75,7 +75,7 @@ public sealed class ArchiveFuzzTests
     [InlineData("sessions")]
     public void Millions_of_empty_items_are_refused(string what)
     {
-        int manifest = SnapshotArchive.HeadBytes + sizeof(int);
+        const int manifest = SnapshotArchive.HeadBytes + sizeof(int);
         int sessions = manifest + BinaryPrimitives.ReadInt32LittleEndian(_state.AsSpan(SnapshotArchive.HeadBytes));
         byte[] state = what switch
         {
@@ -113,7 +113,7 @@ public sealed class ArchiveFuzzTests
     {
         try
         {
-            using MemoryStream state = new();
+            await using MemoryStream state = new();
             ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), state, CancellationToken.None);
             _ = meta.Created;
             await ArchiveContents.ReadAsync(state, CancellationToken.None);

@@ -19,7 +19,7 @@ public sealed class FileModeTests : IDisposable
     // Goal: the data folder with its new parents, everything in it and a saved archive have the modes 700 and 600. An archive
     // does not inherit the mode of an unfinished one.
     [Theory]
-    [InlineData(Engines.Builtin)]
+    [ClassData(typeof(Engines))]
     public async Task What_a_cluster_stores_is_for_its_owner_only(string engine)
     {
         await using InProcess cluster = InProcess.Start(
