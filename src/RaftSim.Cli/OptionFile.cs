@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 
@@ -19,7 +20,21 @@ internal static class OptionFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
             or JsonException or CryptographicException)
         {
-            throw new UsageException($"{option} {file}: {e.Message}", e);
+            throw new UsageException($"{option} {file}: {CauseOf(e)}", e);
         }
+    }
+
+    /// <summary>Returns why a file cannot be used. For JSON, .NET would name its own types and count from 0.</summary>
+    public static string CauseOf(Exception e)
+    {
+        if (e is not JsonException { LineNumber: { } line, BytePositionInLine: { } column } json)
+        {
+            return e.Message;
+        }
+
+        string cause = e.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)
+            ? $"{json.Path} has a value of the wrong kind or form; times are written as 2030-01-02T03:04:05Z."
+            : e.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
+        return string.Create(CultureInfo.InvariantCulture, $"{cause} Line {line + 1}, column {column + 1}.");
     }
 }

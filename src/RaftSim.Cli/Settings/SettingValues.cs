@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Numerics;
-using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.Json;
 using RaftSim.Runtime;
@@ -52,16 +51,9 @@ public sealed class SettingValues
         }
         catch (InvalidDataException e)
         {
-            throw new UsageException($"{FileName} cannot be read: {WhyUnreadable(e.GetBaseException())}", e);
+            throw new UsageException($"{FileName} cannot be read: {OptionFile.CauseOf(e.GetBaseException())}", e);
         }
     }
-
-    // The exception's own text counts lines and bytes from 0, but editors count from 1.
-    private static string WhyUnreadable(Exception e) =>
-        e is JsonException { LineNumber: { } line, BytePositionInLine: { } column }
-        ? string.Create(
-            CultureInfo.InvariantCulture, $"{e.Message.Split(" LineNumber: ")[0]} Line {line + 1}, column {column + 1}.")
-        : e.Message;
 
     /// <summary>Returns the text of a setting, or <see langword="null"/> if no source sets it.</summary>
     public string? TextOrNull(Setting setting)

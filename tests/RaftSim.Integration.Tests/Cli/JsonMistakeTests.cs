@@ -1,0 +1,26 @@
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests how mistakes in files of JSON that users write are reported.</summary>
+public sealed class JsonMistakeTests
+{
+    // Goal: the line names the member and the place as an editor counts it, and no type of the program.
+    [Theory]
+    [InlineData(
+        "{\"Tokens\":[\n{\"ExpirationTime\":\"2040-01-02 03:04\"}]}",
+        "$.Tokens[0].ExpirationTime has a value of the wrong kind or form; times are written as 2030-01-02T03:04:05Z. "
+            + "Line 2, column 37.")]
+    [InlineData("```json\n{}", "'`' is an invalid start of a value. Line 1, column 1.")]
+    public async Task A_mistake_in_the_access_file_has_its_place(string text, string cause)
+    {
+        using TemporaryFolder folder = new();
+        await File.WriteAllTextAsync(Path.Combine(folder.Path, "a.json"), text);
+        Assert.Equal(
+            $"error: --acl-file a.json: {cause}",
+            await InProcess.FailAsync(
+                folder.Path,
+                null,
+                "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0 --acl-file a.json".Split(' ')));
+    }
+}
