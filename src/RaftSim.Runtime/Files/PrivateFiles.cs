@@ -32,14 +32,14 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Creates an empty file in place of any file of that name, whose mode it would otherwise keep.</summary>
+    /// <summary>Creates an empty file in place of any file of that name, which would keep its mode.</summary>
     public static FileStream Create(string path)
     {
         File.Delete(path);
         return Open(path, new() { Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite, Share = FileShare.None });
     }
 
-    /// <summary>Opens a file with options whose mode may create it.</summary>
+    /// <summary>Opens a file with options that may create it.</summary>
     public static FileStream Open(string path, FileStreamOptions options)
     {
         if (!OperatingSystem.IsWindows())

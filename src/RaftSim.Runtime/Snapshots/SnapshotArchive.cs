@@ -31,7 +31,7 @@ internal static class SnapshotArchive
     private const int SmallBytesMax = 1 << 16;
     private const int StateVersion = 1;
 
-    // Nomad does not check whose state it restores, and a state that it cannot read ends its server for good. It expects an
+    // Nomad does not check the origin of a state, and one that it cannot read ends its server for good. It expects an
     // object in this member of meta.json, so a text makes it refuse the archive before it changes anything.
     private const string StopsNomad = "Configuration";
 

@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// header claims, up to 2 GiB, before it returns anything. Throws <see cref="InvalidDataException"/> or
 /// <see cref="EndOfStreamException"/> for damage. Source: POSIX, "ustar Interchange Format".
 /// </summary>
-/// <param name="tar">The bytes, whose integrity the caller checks.</param>
+/// <param name="tar">The bytes. The caller checks their integrity.</param>
 internal sealed class TarFiles(Stream tar)
 {
     private const int BlockBytes = 512;

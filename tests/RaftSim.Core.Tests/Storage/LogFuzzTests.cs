@@ -23,7 +23,7 @@ public sealed class LogFuzzTests
             .Bytes([segment], static bytes => Read((_segment, Sealed(bytes))));
     }
 
-    // Goal: the same for a snapshot, whose head can ask for one buffer of the largest chunk.
+    // Goal: the same for a snapshot. Its head can ask for one buffer of the largest chunk.
     [Fact]
     public void Any_snapshot_file_gives_a_log_or_one_line()
     {

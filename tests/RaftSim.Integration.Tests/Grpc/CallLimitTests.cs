@@ -48,7 +48,7 @@ public sealed class CallLimitTests : IDisposable
         }
     }
 
-    // Goal: the client reports that nothing was done when its call is refused for want of a leader, who knows the tokens.
+    // Goal: the client reports that nothing was done when its call is refused because no leader can confirm the tokens.
     [Fact]
     public async Task A_refused_call_has_done_nothing()
     {

@@ -8,7 +8,7 @@ using RaftSim.Integration.Tests.Http;
 
 namespace RaftSim.Integration.Tests.Grpc;
 
-/// <summary>Tests the memory of a pipeline whose caller does not read its replies.</summary>
+/// <summary>Tests the memory of a pipeline when its caller does not read its replies.</summary>
 public sealed class PipelineMemoryTests : IDisposable
 {
     private readonly CallMemory _memory = new();
