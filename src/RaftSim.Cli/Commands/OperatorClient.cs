@@ -82,7 +82,7 @@ internal sealed class OperatorClient : IDisposable
             return reply.StatusCode == HttpStatusCode.OK
                 ? body
                 : throw new UsageException($"{Address}{path} answers {(int)reply.StatusCode}: "
-                    + $"{(body.Length > 0 ? Quote(body) : reply.ReasonPhrase)}{AdviceFor(reply, body)}");
+                    + (body.Length > 0 ? Quote(body) : reply.ReasonPhrase) + AdviceFor(reply, body));
         }
         catch (Exception e) when (WhyNoAnswer(e, cancellation) is { } reason)
         {

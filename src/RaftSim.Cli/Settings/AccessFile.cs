@@ -9,6 +9,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
 {
     private static readonly JsonSerializerOptions _json = new()
     {
+        AllowDuplicateProperties = false,
         AllowTrailingCommas = true,
         PropertyNameCaseInsensitive = true,
         ReadCommentHandling = JsonCommentHandling.Skip,
@@ -70,6 +71,9 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
         bool hasNull = contents.Policies?.ContainsValue(null!) is true
             || contents.Tokens?.Any(static token => token is null || token.Policies?.Contains(null) is true) is true;
         string? problem = hasNull ? "must not have null in place of a token or a policy" : null;
+        problem ??= contents.Tokens?.FirstOrDefault(static token => token.Kind is not ("" or "CLIENT" or "MANAGEMENT")) is { } odd
+            ? $"Type \"{odd.Type}\": must be client or management"
+            : null;
         problem ??= Fill(new(), contents).Problems() is [{ } first, ..] ? first : null;
         return problem is null ? contents : throw new JsonException(problem);
     });
@@ -88,7 +92,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
                 Name = token.Name ?? "",
                 Secret = token.Secret ?? "",
                 SecretSha256 = token.SecretSha256 ?? "",
-                IsManagement = token.Type is "management",
+                IsManagement = token.Kind is "MANAGEMENT",
                 ExpirationTime = token.ExpirationTime,
             };
             Array.ForEach(token.Policies ?? [], known.Policies.Add);
@@ -101,5 +105,8 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private sealed record Contents(Dictionary<string, string>? Policies, Token[]? Tokens);
 
     private sealed record Token(
-        string? Name, string? Secret, string? SecretSha256, string? Type, string[]? Policies, DateTimeOffset? ExpirationTime);
+        string? Name, string? Secret, string? SecretSha256, string? Type, string[]? Policies, DateTimeOffset? ExpirationTime)
+    {
+        internal string Kind => Type?.ToUpperInvariant() ?? "";
+    }
 }

@@ -45,6 +45,10 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("""{"Policies":{"a":"operator { policy = \"reed\" }"}}""", "policy \"a\": operator: policy \"reed\" must be")]
     [InlineData("""{"Tokens":[{"Name":"a","Secret":"short","Type":"management"}]}""", "Secret must have at least 16 characters")]
     [InlineData("""{"Token":[]}""", "'Token'")]
+    [InlineData("""{"Tokens":[{"Type":"managment"}]}""", "Type \"managment\": must be client or management")]
+    [InlineData("""{"Tokens":[{"Secret":"sixteen-letters!","Type":"Management"},{}]}""", "token 2: ")]
+    [InlineData("""{"Policies":{"a":"","a":""}}""", "Duplicate properties")]
+    [InlineData("""{"Tokens":[],"tokens":[]}""", "Duplicate property ")]
     [InlineData(null, "Could not find file")]
     public async Task A_wrong_file_is_named(string? text, string rule)
     {

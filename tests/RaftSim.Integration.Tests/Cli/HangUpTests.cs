@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Cli;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 

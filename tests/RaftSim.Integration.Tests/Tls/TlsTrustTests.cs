@@ -102,7 +102,7 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains($"TLS failed: {reason}", line, StringComparison.Ordinal);
     }
 
-    // Goal: a server refuses a client whose authority only has the name of a trusted one, and the command says why.
+    // Goal: a server refuses a client of an authority that only has the name of a trusted one. The command names the cause.
     [Fact]
     public async Task A_client_of_a_namesake_is_refused()
     {
