@@ -44,7 +44,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
         {
             throw new ServerFailedException(
-                $"{services.Folder} is missing or incomplete: without its log this server would vote against what it has "
+                $"{services.Folder} is missing or damaged: without its log this server would vote against what it has "
                 + "promised. Empty the whole data folder, so that it joins as a new server");
         }
 

@@ -23,13 +23,14 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     private volatile Stored _stored = new(MemberList.Of([]), -1);
     private volatile MemberList? _shown;
 
-    /// <summary>Reads the file, which need not exist.</summary>
+    /// <summary>Reads the file. One that is missing or damaged stores nothing.</summary>
     public MemberFile(string file)
     {
         _file = file;
-        if (File.Exists(file) && File.ReadAllBytes(file) is { Length: > sizeof(long) } bytes)
+        if (File.Exists(file) && File.ReadAllBytes(file) is { Length: > sizeof(long) } bytes
+            && MemberList.TryDecode(bytes.AsMemory(sizeof(long))) is { } list)
         {
-            _stored = new(MemberList.Decode(bytes.AsMemory(sizeof(long))), BinaryPrimitives.ReadInt64LittleEndian(bytes));
+            _stored = new(list, BinaryPrimitives.ReadInt64LittleEndian(bytes));
         }
     }
 

@@ -71,7 +71,7 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
         return new([.. members]);
     }
 
-    /// <summary>Reads a list from a message; <see langword="null"/> if it is not valid.</summary>
+    /// <summary>Reads a list from a file or a message; <see langword="null"/> if it is not valid.</summary>
     public static MemberList? TryDecode(ReadOnlyMemory<byte> bytes)
     {
         try

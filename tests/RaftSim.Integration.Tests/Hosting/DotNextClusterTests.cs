@@ -135,6 +135,36 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Empty(alarms);
     }
 
+    // Goal: a server whose files have lost what it has promised does not take part, and the way out that it names works.
+    [Theory]
+    [InlineData("members")]
+    [InlineData("log/checkpoint")]
+    [InlineData("log/metadata/0")]
+    public async Task A_server_that_has_lost_a_file_stops_and_joins_when_its_folder_is_emptied(string file)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: _folder.Path, hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: Engines.DotNext);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer damaged = cluster.Servers.First(server => server != leader);
+        await Quick.HealthAsync(cluster, damaged, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(7, SumMachine.SumOf(await damaged.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
+        await damaged.KillAsync().WaitAsync(Quick.SafetyNet);
+        string folder = Path.Combine(_folder.Path, damaged.Name);
+        File.Delete(Path.Combine(folder, Engines.DotNext, file));
+
+        ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(async () =>
+        {
+            await damaged.StartAsync().WaitAsync(Quick.SafetyNet);
+            await cluster.Completion.WaitAsync(Quick.SafetyNet);
+        });
+
+        Assert.Contains("Empty the whole data folder", refused.Message, StringComparison.Ordinal);
+        Directory.Delete(folder, recursive: true);
+        await damaged.StartAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, damaged, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(8, SumMachine.SumOf(await damaged.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+    }
+
     // Goal: what snapshots include is dropped from the log, so that the folder does not grow for ever.
     [Fact]
     public async Task The_log_stays_bounded()
