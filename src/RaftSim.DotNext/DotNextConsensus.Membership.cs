@@ -7,8 +7,6 @@ namespace RaftSim.DotNext;
 // server is listed without a vote until it is a member, so the configuration never promises more than the cluster can survive.
 internal sealed partial class DotNextConsensus
 {
-    private static readonly Duration _memberRetry = Duration.Milliseconds(200);
-
     // The terms of the latest configurations, by index.
     private readonly SortedDictionary<LogIndex, Term> _configurationTerms = [];
 
@@ -165,8 +163,8 @@ internal sealed partial class DotNextConsensus
     private void Reconcile(DotNextNode node)
     {
         // Before an entry of its term, the leader may not have seen the latest configuration.
-        if (_leadership is not { HasCommitted: true, Change.IsCompleted: true } leadership || leadership.Appended > _settledIndex
-            || (!leadership.Change.Result && _now < leadership.RetryChangeAt))
+        if (_leadership is not { HasCommitted: true } leadership || leadership.Appended > _settledIndex
+            || !leadership.MayChange(_now))
         {
             return;
         }
@@ -176,31 +174,18 @@ internal sealed partial class DotNextConsensus
             // A server that stores this entry also learns that the change of the members before it is committed.
             AppendConfiguration(AllVoting(_settled.Configuration));
         }
-        else if (BeginChange(node, leadership) is { } change)
+        else if (node.Members.Version == MemberFile.First)
         {
-            leadership.Change = change;
-            leadership.RetryChangeAt = _now + _memberRetry;
+            leadership.Begin(node.RecordMembersAsync(), _now);
+        }
+        else if (NextStep(node) is var (name, adds) && (!adds || leadership.Answered.Contains(_settled.Find(name).Disk)))
+        {
+            leadership.Begin(adds ? node.AddAsync(name) : RemoveAsync(node, name), _now);
         }
     }
 
-    private Task<bool>? BeginChange(DotNextNode node, Leadership leadership)
-    {
-        if (node.Members.Version == MemberFile.First)
-        {
-            return node.RecordMembersAsync();
-        }
-
-        switch (NextStep(node))
-        {
-            case (string name, true) when leadership.Answered.Contains(_settled.Find(name).Disk):
-                return node.AddAsync(name);
-            case (string name, false) when string.Equals(name, node.Name, StringComparison.Ordinal):
-                // Only another leader can remove this server.
-                return Task.FromResult(TransferLeadership(null, _now).IsAccepted);
-            case (string name, false):
-                return node.RemoveAsync(name);
-            default:
-                return null;
-        }
-    }
+    // Only another leader can remove this server.
+    private Task<bool> RemoveAsync(DotNextNode node, string name) => string.Equals(name, node.Name, StringComparison.Ordinal)
+        ? Task.FromResult(TransferLeadership(null, _now).IsAccepted)
+        : node.RemoveAsync(name);
 }

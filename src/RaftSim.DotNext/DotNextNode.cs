@@ -3,7 +3,6 @@ using System.Net;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
-using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -200,7 +199,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Commits an entry with the present members, for servers that learn them from the log.</summary>
     public Task<bool> RecordMembersAsync() => Attempt(async () =>
     {
-        long index = await ClusterConfigurationExtensions.AppendAsync(Log, Members.List, _stopping.Token).ConfigureAwait(false);
+        long index = await ((IPersistentState)Log).AppendAsync(Members.List, _stopping.Token).ConfigureAwait(false);
         await ReplicateAsync(index).ConfigureAwait(false);
     });
 

@@ -9,7 +9,13 @@ namespace RaftSim.DotNext;
 /// <param name="term">The term.</param>
 internal sealed class Leadership(Term term)
 {
+    private static readonly Duration _changeRetry = Duration.Milliseconds(200);
+
     private readonly List<ulong> _reads = [];
+
+    // The latest change of DotNext's members, which says whether it has succeeded, and the time at which it began.
+    private Task<bool> _change = Task.FromResult(true);
+    private MonoTime _changedAt;
 
     // The round that confirms the first reads, and their number. Reads that arrive during a round need the next one.
     private Task<bool>? _round;
@@ -30,14 +36,14 @@ internal sealed class Leadership(Term term)
     /// <summary>The data folders of the servers that have answered a call, which proves that their nodes run.</summary>
     public HashSet<DiskId> Answered { get; } = [];
 
-    /// <summary>The latest change of DotNext's members, and whether it has succeeded.</summary>
-    public Task<bool> Change { get; set; } = Task.FromResult(true);
-
-    /// <summary>The earliest time at which a change that has failed is tried again.</summary>
-    public MonoTime RetryChangeAt { get; set; }
-
     /// <summary>The target of a transfer, and the time at which the transfer is given up.</summary>
     public (ServerId Target, MonoTime Until) Transfer { get; set; }
+
+    /// <summary>Whether the next change of DotNext's members may begin. One that has failed is not repeated at once.</summary>
+    public bool MayChange(MonoTime now) => _change.IsCompleted && (_change.Result || now - _changedAt >= _changeRetry);
+
+    /// <summary>Records a change of DotNext's members that has just begun.</summary>
+    public void Begin(Task<bool> change, MonoTime now) => (_change, _changedAt) = (change, now);
 
     /// <summary>Adds a read to those that wait for a confirmation.</summary>
     public void AddRead(ulong context) => _reads.Add(context);
