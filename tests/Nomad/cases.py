@@ -83,7 +83,7 @@ def wrong_methods_and_paths():
         yield from (Request(method, path) for method in ("HEAD", "POST", "PUT", "DELETE", "PATCH", "OPTIONS"))
     yield from map(get, (
         PEER, TRANSFER, JOIN, FORCE_LEAVE, RAFT + "/", HEALTH + "/", "/v1/operator/raft/x", "/v1/nothing", "/v1/Regions",
-        "/operator/autopilot/health", "/v1//status/leader", "/v1/status/../regions"))
+        "/operator/autopilot/health", "/v1//status/leader", "/v1/status/../regions", "/"))
 
 
 def settings():
@@ -192,14 +192,15 @@ def tokens_and_policies():
     yield put("/v1/acl/bootstrap")
     yield from (get(f"/v1/acl/{path}") for path in (
         "policy/none", "token/<unknown>", "token/x", "tokens?prefix=00000000", "policies?prefix=operator",
-        "policies?index=999999&wait=100ms", "roles"))
+        "policies?index=999999&wait=100ms", "tokens?per_page=1", "tokens?per_page=1&reverse=true", "tokens?global=true",
+        "tokens?filter=x", "roles"))
     yield policy("a_b", POLICIES["node-read"])
     for rules in (
             "", "operator {", 'operator { policy = "x" }', 'namespace default { policy = "read" }',
             'Operator { Policy = "read" }', '{"operator":[{"policy":"read"}]}',
             'operator { capabilities = ["license-read", "keyring-rotate"] }',
             'operator { policy = "read" } operator { policy = "write" }', 'operator "x" { policy = "write" }',
-            'namespace "default" { policy = "raed" }'):
+            'namespace "default" { policy = "raed" }', 'operator { policy = "read" } x ='):
         yield policy("tried", rules)
     yield from (Request("DELETE", f"/v1/acl/{path}") for path in ("policy/tried", "policy/none", "token/<unknown>"))
     client = {"Type": "client", "Policies": ["node-read"]}

@@ -10,7 +10,7 @@ TRANSPORT_HEADERS = {"Date", "Content-Length", "Transfer-Encoding", "Connection"
 
 # Values that no two clusters share. Only their form is compared: every number in them counts as equal.
 COUNTED = re.compile(
-    r"(Index|Term|Contact|Version|_index|_term|_contact|\.term|_pending|\.build)$|^X-Nomad-(Index|Lastcontact)$")
+    r"(Index|Term|Contact|Version|_index|_term|_contact|\.term|_pending|\.build)$|^X-Nomad-(Index|Lastcontact|Nexttoken)$")
 COUNTED_LINE = re.compile(r"Index +=|<\w+>\.global")
 
 # Lists of measurements, of which each product has its own. The forms of their elements are compared.
@@ -76,7 +76,7 @@ def summary(answer, text):
 
 def header_facts(answer, names):
     return {
-        f"{name}: {uncounted(value) if COUNTED.search(name) else plain(value, names)}"
+        f"{name}: {uncounted(plain(value, names)) if COUNTED.search(name) else plain(value, names)}"
         for name, value in answer.headers.items() if name not in TRANSPORT_HEADERS}
 
 

@@ -1,4 +1,4 @@
-# What all Nomad servers of the test share. They listen on loopback and contact nothing but each other. Never add a client or -dev.
+# What all Nomad servers of the test share. They listen on loopback and contact only each other. Never add a client or -dev.
 bind_addr                   = "127.0.0.1"
 disable_update_check        = true
 disable_anonymous_signature = true
