@@ -8,7 +8,7 @@ namespace RaftSim.DotNext;
 
 /// <summary>
 /// The state machine that DotNext sees. It passes committed entries on to the server, which applies them at its own
-/// pace. Snapshots belong to the server, too: DotNext only learns where the latest one ends, and tells a follower that
+/// pace. Snapshots belong to the server, too: DotNext only learns where the latest one ends, and informs a follower that
 /// it needs one.
 /// </summary>
 /// <param name="members">Stores the members of the cluster.</param>
@@ -180,7 +180,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
 
         if (entry.IsConfiguration)
         {
-            // The log replays entries before the cluster has told it where to store the members.
+            // The log replays entries before it knows where to store the members.
             await ((IClusterConfigurationStorage)members).SaveConfigurationAsync(entry, entry.Index, token).ConfigureAwait(false);
         }
         else if (entry.CommandId is { } kind && entry.TryGetPayload(out ReadOnlySequence<byte> payload))

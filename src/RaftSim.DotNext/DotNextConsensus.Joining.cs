@@ -7,8 +7,8 @@ namespace RaftSim.DotNext;
 // that has no leader. A call carries a configuration.
 //
 // While the cluster forms, that is the first configuration. A server that stores it is a full member with an empty log, as in
-// Raft, so any majority of the first servers can elect a leader. A server that joins later only learns from the call for whom
-// it may vote, and does not campaign before the log has shown it the members.
+// Raft, so any majority of the first servers can elect a leader. A server that joins later only learns from the call which
+// servers may get its vote, and does not campaign before the log has shown it the members.
 internal sealed partial class DotNextConsensus
 {
     // The server stores these values for the engine, as the term of its hard state. They mean that it belongs to a
@@ -98,7 +98,7 @@ internal sealed partial class DotNextConsensus
     }
 
     // An earlier release formed a cluster of one member, which committed entries alone. There, servers with the first
-    // configuration and empty logs would be a second majority. The version of the members tells the two apart.
+    // configuration and empty logs would be a second majority. The version of the members shows which kind it is.
     private LogEntry? Carried()
     {
         if (_first is not null && (_node is null || _node.Members.Version == MemberFile.First))
@@ -149,7 +149,7 @@ internal sealed partial class DotNextConsensus
         LogEntry[] toStore = [];
         if (call.Entries.Span is not [{ Kind: EntryKind.Configuration } entry, ..])
         {
-            // The call of an earlier release, whose leader has its address as its name.
+            // A leader of an earlier release sends no configuration. Its name is its address.
             _callers = _start.AddressOf(call.From) is { IsNone: false } address ? [address.Value] : _callers;
         }
         else if (NamedConfiguration.TryDecode(entry.Payload) is not { } carried)

@@ -101,7 +101,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node knows a leader that has not been silent for too long.</summary>
     public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
 
-    /// <summary>Whether the node does not campaign. DotNext also makes it stand by after a failed attempt to lead.</summary>
+    /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool StandsBy => Volatile.Read(ref _cluster) is { Standby: true };
 
     /// <summary>
@@ -203,7 +203,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         await ReplicateAsync(index).ConfigureAwait(false);
     });
 
-    /// <summary>Stops leading and campaigning, or campaigns again. A server that stands by still votes.</summary>
+    /// <summary>Stops leading and campaigning, or campaigns again. In standby, a server still votes.</summary>
     public Task<bool> SetStandByAsync(bool standsBy) => Attempt(() => standsBy
         ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
         : _cluster!.RevertToNormalModeAsync(_stopping.Token).AsTask());

@@ -12,7 +12,7 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 {
-    /// <summary>The version of a list that only says for whom a new server votes until it has the log.</summary>
+    /// <summary>The version of a list that only names the candidates for a new server's vote until it has the log.</summary>
     public const long Provisional = 0;
 
     /// <summary>The version of the first members. Every later version is the index of an entry, which is higher.</summary>

@@ -13,10 +13,10 @@ internal sealed class StoredEntries(string path)
     /// <summary>The file with the version 1 of its format, the commit index and the last index.</summary>
     public const string Checkpoint = "checkpoint";
 
-    /// <summary>The folder whose pages have a slot for each index: term, length, address, kind and checksum.</summary>
+    /// <summary>The folder of pages with a slot for each index: term, length, address, kind and checksum.</summary>
     public const string Metadata = "metadata";
 
-    /// <summary>The folder whose pages have the contents of the entries, in the order in which they were written.</summary>
+    /// <summary>The folder of pages with the contents of the entries, in the order in which they were written.</summary>
     public const string Data = "data";
 
     /// <summary>The size of a file in <see cref="Metadata"/>.</summary>

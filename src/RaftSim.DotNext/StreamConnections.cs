@@ -15,7 +15,7 @@ namespace RaftSim.DotNext;
 /// it is meant, because a server with an emptied folder must not answer for its former self.
 /// </summary>
 /// <remarks>
-/// A server that does not run at its configured address may be a copy, whose votes would count twice. It inverts the bits of
+/// A server that does not run at its configured address may be a copy, which must not get votes. It inverts the bits of
 /// that identity, and adds its own and its address. Only a server that agrees that it has moved accepts it.
 /// </remarks>
 /// <param name="transport">Carries the streams.</param>

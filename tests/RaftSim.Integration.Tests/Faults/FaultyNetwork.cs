@@ -31,7 +31,7 @@ internal sealed class FaultyNetwork(int servers)
         }
     }
 
-    /// <summary>Connects the server with these options, whose name ends with its number from 1.</summary>
+    /// <summary>Connects the server with these options. Its name ends with its number from 1.</summary>
     public void Attach(RaftServerOptions options)
     {
         int number = options.Name[1] - '1';

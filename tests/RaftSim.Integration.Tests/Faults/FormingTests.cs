@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Tests servers on DotNext whose first server fails while it forms the cluster.</summary>
+/// <summary>Tests servers on DotNext when the first server fails while it forms the cluster.</summary>
 public sealed class FormingTests
 {
     // Goal: as soon as one other server has been called, the others go on without the first one, which can return later.

@@ -163,7 +163,7 @@ public sealed class LogFolderTests : IDisposable
         return await log.ReadAsync(TermsOf.Instance, 1, log.LastEntryIndex, CancellationToken.None);
     }
 
-    // Replaces the entries 3 to 5 of a log whose entry 1 is committed, and keeps copies of its files: before, when the new
+    // Replaces the entries 3 to 5 of a log that has committed entry 1, and keeps copies of its files: before, when the new
     // entries are in memory only, and after they are acknowledged.
     private async Task ReplaceAsync(long oldTerm, long newTerm)
     {

@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Faults;
 /// <summary>Tests the names of DotNext's members in stored configurations.</summary>
 public sealed class NamedConfigurationTests
 {
-    // What release 0.2.0 stores after a configuration whose servers were added at a:1 and b:1, and have moved.
+    // What release 0.2.0 stores after a configuration of servers that were added at a:1 and b:1, and have moved.
     private const string StoredNames = "C23E03613A31C23E03623A31";
 
     private static readonly NamedConfiguration _first = NamedConfiguration.Empty.Next(At("a:1", "b:1"));
