@@ -13,7 +13,7 @@ public sealed class DotNextClusterTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a server whose folder was emptied does not vote as its old self: with a server that has missed writes it elects no
+    // Goal: a server with an emptied folder does not vote as its old self: with a server that has missed writes it elects no
     // leader, and when the one that has them returns nothing is lost.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -84,7 +84,7 @@ public sealed class DotNextClusterTests : IDisposable
         }
     }
 
-    // Goal: a cluster whose servers join slowly survives the loss of its first leader as soon as that has answered a request.
+    // Goal: a cluster with slow links survives the loss of its first leader as soon as that has answered a request.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_first_leader_may_fail_after_its_first_answer(string engine)
@@ -135,7 +135,7 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Empty(alarms);
     }
 
-    // Goal: a server whose files have lost what it has promised does not take part, and the way out that it names works.
+    // Goal: a server that has lost one of its files does not take part, and the way out that it names works.
     [Theory]
     [InlineData("members")]
     [InlineData("log/checkpoint")]
