@@ -39,7 +39,8 @@ internal sealed class AgentApi(ApiCalls calls)
         }
 
         Answer answer = await AskAsync(
-            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, [])).ConfigureAwait(false);
+            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, []))
+            .ConfigureAwait(false);
         if (answer.Status != StatusCodes.Status200OK)
         {
             return answer;

@@ -91,9 +91,12 @@ internal static class TransferTarget
         }
 
         bool isIPv6 = bare.Contains(':', StringComparison.Ordinal);
-        string problem = isIPv6 && IPAddress.TryParse(bare, out _) ? ""
-            : !isIPv6 && bare.Contains('.', StringComparison.Ordinal) ? GoAddress.WhyNoIPv4(bare)
-            : "unable to parse IP";
+        string problem = isIPv6 switch
+        {
+            true when IPAddress.TryParse(bare, out _) => "",
+            false when bare.Contains('.', StringComparison.Ordinal) => GoAddress.WhyNoIPv4(bare),
+            _ => "unable to parse IP",
+        };
         if (problem.Length > 0)
         {
             return $"ParseAddr({GoText.Quote(bare)}): {problem}";

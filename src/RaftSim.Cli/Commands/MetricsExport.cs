@@ -66,7 +66,8 @@ internal static class MetricsExport
     private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
     {
         // The library reads only the general variables, which those for metrics override.
-        foreach (string name in variables.Keys.Where(static name => name.StartsWith(ForMetrics, StringComparison.Ordinal)).ToList())
+        string[] own = [.. variables.Keys.Where(static name => name.StartsWith(ForMetrics, StringComparison.Ordinal))];
+        foreach (string name in own)
         {
             variables[General + name[ForMetrics.Length..]] = variables[name];
         }
@@ -74,7 +75,8 @@ internal static class MetricsExport
         string protocol = variables.GetValueOrDefault(General + "PROTOCOL")?.ToLowerInvariant() ?? "grpc";
         if (protocol is not ("grpc" or "http/protobuf"))
         {
-            terminal.Error.WriteLine($"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
+            terminal.Error.WriteLine(
+                $"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
         }
 
         variables[General + "PROTOCOL"] = variables[ForMetrics + "PROTOCOL"] = protocol;

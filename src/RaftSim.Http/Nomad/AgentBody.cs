@@ -181,7 +181,12 @@ internal static class AgentBody
             ["protocol_version"] = self.RaftProtocol.ToString(CultureInfo.InvariantCulture),
 
             // Nomad also counts the time of pre-votes, which not every engine reports.
-            ["state"] = status.Role == RaftRole.Leader ? "Leader" : votes && status.Leader.IsNone ? "Candidate" : "Follower",
+            ["state"] = status.Role switch
+            {
+                RaftRole.Leader => "Leader",
+                _ when votes && status.Leader.IsNone => "Candidate",
+                _ => "Follower",
+            },
             ["term"] = status.Term.ToString(),
         };
     }

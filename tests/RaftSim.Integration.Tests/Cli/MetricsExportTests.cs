@@ -84,7 +84,8 @@ public sealed class MetricsExportTests : IDisposable
             new(StringComparer.Ordinal) { [Endpoint] = collector.Url, [Protocol] = "http/protobuf", [name] = value });
 
         Assert.Equal(exports, collector.Path is not null);
-        Assert.Equal(warns, errors.Contains($"warning: {name} \"console\" is ignored: must be otlp or none", StringComparison.Ordinal));
+        string warning = $"warning: {name} \"console\" is ignored: must be otlp or none";
+        Assert.Equal(warns, errors.Contains(warning, StringComparison.Ordinal));
     }
 
     // Goal: an invalid address of a collector is reported with the rule, and nothing starts.

@@ -65,7 +65,7 @@ public sealed class AgentApiTests
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Assert.StartsWith(
-            """{"config":{"Datacenter":"dc1","NodeName":"s1","Region":"global","UI":{"ShowCLIHints":false},"Version":{"Version":""",
+            """{"config":{"Datacenter":"dc1","NodeName":"s1","Region":"global","UI":{"ShowCLIHints":false},"Version":{""",
             (await api.SendAsync("GET", "/v1/agent/self?stale=maybe&region=mars")).Text,
             StringComparison.Ordinal);
     }

@@ -26,7 +26,8 @@ public sealed class FailureGuardTests
             || route.StartsWith("/v1/agent/", StringComparison.Ordinal)))
         {
             int before = cluster.Requests.Count;
-            Reply reply = await api.SendAsync(method, $"{route}?id={FakeOperator.IdOf(0)}&node=s1", method is "PUT" ? "{}" : null);
+            string path = $"{route}?id={FakeOperator.IdOf(0)}&node=s1";
+            Reply reply = await api.SendAsync(method, path, method is "PUT" ? "{}" : null);
             if (cluster.Requests.Count > before)
             {
                 failures++;

@@ -109,7 +109,8 @@ public sealed class RouteFuzzTests
 
     private static async Task<byte[]> ManageAsync(TestServer api, string method, string path, string body = "")
     {
-        (Reply reply, _, _) = await MeasureAsync(api, new Sent(method, path, "", Encoding.UTF8.GetBytes(body)) { Token = Secret });
+        Sent sent = new(method, path, "", Encoding.UTF8.GetBytes(body)) { Token = Secret };
+        (Reply reply, _, _) = await MeasureAsync(api, sent);
         Assert.True(reply.Status == 200, reply.Text);
         return reply.Bytes;
     }
@@ -127,7 +128,8 @@ public sealed class RouteFuzzTests
         // The rest of the path is a name, or an id.
         int open = route.IndexOfAny(['*', '{']);
         string folder = open < 0 ? route : route[..open];
-        string name = open < 0 ? "" : route.Contains("token", StringComparison.Ordinal) ? FakeOperator.IdOf(0) : "board";
+        string example = route.Contains("token", StringComparison.Ordinal) ? FakeOperator.IdOf(0) : "board";
+        string name = open < 0 ? "" : example;
         Sent valid = new(method, folder + name, pairs[0], isArchive ? archive : Encoding.UTF8.GetBytes(texts[0]));
 
         int count = operation is null && open < 0 ? CountPerMethod / 10 : CountPerMethod;
@@ -162,10 +164,13 @@ public sealed class RouteFuzzTests
 
         bool isLine = reply.Text is { Length: > 0 and <= 1_000 } text && !text.Any(char.IsControl)
             && !text.Contains("failed to handle the request", StringComparison.Ordinal);
-        string? problem = allocated > bound ? $"{allocated} bytes were allocated"
-            : isRead && (!mayBeRead || reply.Status == StatusCodes.Status403Forbidden) ? "the body was read"
-            : reply is { Status: < 400 or 429 } or { Status: 404 or 405, Bytes: [] } || isLine ? null
-            : "that is not one clear line";
+        string? problem = reply switch
+        {
+            _ when allocated > bound => $"{allocated} bytes were allocated",
+            _ when isRead && (!mayBeRead || reply.Status == StatusCodes.Status403Forbidden) => "the body was read",
+            { Status: < 400 or 429 } or { Status: 404 or 405, Bytes: [] } => null,
+            _ => isLine ? null : "that is not one clear line",
+        };
         if (problem is not null)
         {
             Assert.Fail($"{problem}: {reply.Status} {reply.Text}\n{sent} {Encoding.UTF8.GetString(sent.Body)}");
@@ -196,7 +201,8 @@ public sealed class RouteFuzzTests
         }).WaitAsync(Quick.SafetyNet);
         await using MemoryStream bytes = new();
         await answered.Response.Body.CopyToAsync(bytes);
-        Reply reply = new((HttpStatusCode)answered.Response.StatusCode, ReadOnlyDictionary<string, string>.Empty, bytes.ToArray());
+        Reply reply = new(
+            (HttpStatusCode)answered.Response.StatusCode, ReadOnlyDictionary<string, string>.Empty, bytes.ToArray());
         return (reply, body.Position > 0, GC.GetTotalAllocatedBytes() - before);
     }
 
