@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -41,32 +43,50 @@ public sealed class FormingTests
         Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a cluster that grows from one server survives the loss of that one as soon as any server lists three voters, even
-    // if the second server hears the leader late.
+    // Goal: a cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
+    // second server has not heard that the third one is a member.
     [Theory]
-    [InlineData(0, 0)]
-    [InlineData(2, 150)]
-    public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(int asked, int delay)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
         FaultyNetwork network = new(3);
+        ConcurrentQueue<GatedLog> logs = [];
         await using LocalCluster cluster = await Quick.StartAsync(
-            servers: 1, stateMachine: _ => new SumMachine(), configure: network.Attach, engine: Engines.DotNext);
+            servers: 1,
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                options.Engine = new DotNextEngine { LogOpened = logs.Enqueue };
+            });
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
-        await VotersAsync(first, 2);
-        network[0, 1].Slow(TimeSpan.FromMilliseconds(delay));
+        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
+
+        // The next entries are the configuration, an empty entry of DotNext, and its members.
+        GatedLog log = logs.First();
+        (long members, Func<long?> majority) = (log.LastEntryIndex + 3, log.Majority);
+        log.Majority = () =>
+        {
+            long? stored = majority();
+            if (!secondHasHeard && stored >= members)
+            {
+                network[0, 1].Cut();
+            }
+
+            return stored;
+        };
         await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
-        await VotersAsync(cluster.Servers[asked], 3);
+        await Quick.UntilAsync(cluster, async () =>
+            await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
+            && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null);
 
         network.Isolate(0);
         await first.KillAsync().WaitAsync(Quick.SafetyNet);
 
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
-
-        Task VotersAsync(LocalServer server, int count) => Quick.UntilAsync(cluster, async () =>
-            await server.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
-            && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == count ? reply : null);
     }
 
     // Goal: a first server that fails before any other has heard of the cluster forms it when it returns.
