@@ -86,7 +86,7 @@ internal sealed record CampaignBody
     {
         Require(Format == CurrentFormat, $"format {Format} is not {CurrentFormat}: another version has written it");
         Require(
-            !Seeds.Concat(Requested).Concat(Reached).Contains(null, StringComparer.Ordinal)
+            !Requested.Concat(Reached).Contains(null, StringComparer.Ordinal)
             && Failures.All(static failure => failure is { Checker: not null, Explanation: not null, Replay: not null })
             && Commands.Buckets is not null && Failovers.Buckets is not null,
             "a value is null or missing");

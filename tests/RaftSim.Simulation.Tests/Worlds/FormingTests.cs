@@ -58,12 +58,16 @@ public sealed class FormingTests
     public void Followers_without_a_log_form_no_second_cluster()
     {
         SimWorld world = WorldWithEmptyFollowers();
+
+        // No message to its former self reaches the first server, so only the two followers can prevent it.
+        Array.ForEach([3, 4, 5, 6], other => world.Block(other, 0));
         world.Wipe(0);
         world.Restart(0);
         world.RunFor(Duration.Seconds(10));
         Assert.True(world.Node(0).Cluster.IsNone);
 
         world.Network.Rule = null;
+        world.Heal();
         world.Await(() => world.Voters() == "0 1 2 3 4 5 6", "votes for all again");
     }
 
