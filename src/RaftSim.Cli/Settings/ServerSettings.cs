@@ -13,8 +13,8 @@ internal static class ServerSettings
     /// <summary>Applies the settings that <c>cluster</c> and <c>server</c> have in common.</summary>
     /// <param name="values">The settings.</param>
     /// <param name="options">The options to change.</param>
-    /// <param name="known">The settings of the command, if the command has its own defaults.</param>
-    public static void ApplyCommon(SettingValues values, RaftServerOptions options, IReadOnlyList<Setting>? known = null)
+    /// <param name="known">The settings of the command, with its defaults.</param>
+    public static void ApplyCommon(SettingValues values, RaftServerOptions options, IReadOnlyList<Setting> known)
     {
         AutopilotConfig autopilot = new();
         Set(values, autopilot, known);
@@ -46,7 +46,9 @@ internal static class ServerSettings
             Id = new ServerId(values.TextOrNull(KnownSettings.Id) ?? ""),
             Bind = EndPoint(values, KnownSettings.Rpc),
         };
-        ApplyCommon(values, options);
+
+        // A free port was not the address of a former self, so the server has nothing to listen for.
+        ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer);
         ApplyTags(values, options);
         if (!values.Flag(KnownSettings.Ephemeral))
         {

@@ -37,11 +37,14 @@ public sealed partial class ServerNode
         _recoveredThrough = status.LastIndex;
         Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
             ? $"{_options.Name} starts with an empty log as {Id}"
-                + (MayForm && _options.FormationDelay > Duration.Zero
-                    ? $", and listens for {_options.FormationDelay} before it forms a cluster"
-                    : "")
             : $"{_options.Name} starts as {Id} with a log to index {status.LastIndex}, term {status.Term}"
                 + (snapshot is null ? "" : $", and a snapshot of index {snapshot.Last.Index}"));
+        if (IsEmpty && MayForm && _options.FormationDelay > Duration.Zero)
+        {
+            Raise(ServerEventKind.Membership, new(EventAction.FormCluster, EventPhase.Issued),
+                $"{_options.Name} listens for {_options.FormationDelay} before it forms a cluster, in case it had one before");
+        }
+
         TryForm(now);
     }
 

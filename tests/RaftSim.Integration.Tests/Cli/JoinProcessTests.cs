@@ -55,6 +55,17 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("", await PutAsync(second, "force-leave?node=s4.global"));
     }
 
+    // Goal: without any option, a server at a fixed address listens for its former cluster, and says so.
+    [Fact]
+    public async Task A_server_listens_before_it_forms_a_cluster()
+    {
+        await using ChildServer server = ChildServer.Start(
+            _folder.Path, "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0",
+            "--rpc", $"127.0.0.1:{ChildServer.FreePorts(1)[0]}");
+        await server.Out.WaitForAsync("s1 listens for 3s before it forms a cluster");
+        await server.Out.WaitForAsync("s1 forms the cluster");
+    }
+
     private async Task<Running> StartAsync(string name, params string[] more)
     {
         ChildServer server = ChildServer.Start(_folder.Path,

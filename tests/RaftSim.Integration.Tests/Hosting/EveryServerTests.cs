@@ -17,8 +17,7 @@ public sealed class EveryServerTests
     public async Task Every_server_reports_the_truth_about_the_others(string engine)
     {
         using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(4, folder.Path, engine: engine, configure: options =>
-            options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false });
+        await using LocalCluster cluster = await Quick.StartAsync(4, folder.Path, configure: KeepDeadServers, engine: engine);
         await RequireTruthAsync(cluster);
 
         LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
@@ -29,6 +28,9 @@ public sealed class EveryServerTests
         await cluster.AddServerAsync();
         await RequireTruthAsync(cluster);
     }
+
+    private static void KeepDeadServers(RaftServerOptions options) =>
+        options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
 
     // Waits until all reports have been true without interruption for the time of calm.
     private static async Task RequireTruthAsync(LocalCluster cluster)
