@@ -66,8 +66,7 @@ internal static class MetricsExport
     private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
     {
         // The library reads only the general variables, which those for metrics override.
-        string[] own = [.. variables.Keys.Where(static name => name.StartsWith(ForMetrics, StringComparison.Ordinal))];
-        foreach (string name in own)
+        foreach (string name in variables.Keys.Where(static key => key.StartsWith(ForMetrics, StringComparison.Ordinal)).ToList())
         {
             variables[General + name[ForMetrics.Length..]] = variables[name];
         }

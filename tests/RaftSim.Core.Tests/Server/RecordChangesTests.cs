@@ -20,7 +20,7 @@ public sealed class RecordChangesTests
 
         RecordsReply reply = ReadSince(2);
         Assert.Equal(["a/new"], reply.Records!.Select(static record => record.Name), StringComparer.Ordinal);
-        Assert.Equal(["a/gone"], reply.Deleted!, StringComparer.Ordinal);
+        Assert.Equal(["a/gone"], reply.Deleted, StringComparer.Ordinal);
         Assert.Null(ReadSince(5).Records);
         Assert.Null(ReadSince(6).Records);
         Assert.Null(_table.Read(new("a/") { Known = new(2) }).Deleted);

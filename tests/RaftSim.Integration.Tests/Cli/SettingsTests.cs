@@ -71,7 +71,7 @@ public sealed class SettingsTests : IDisposable
                 one => one.Key.Variable, one => one.Value, StringComparer.Ordinal),
         });
         RaftServerOptions options = new();
-        ServerSettings.ApplyCommon(values, options);
+        ServerSettings.ApplyCommon(values, options, KnownSettings.Common);
         HttpLimits limits = new();
         ServerSettings.Set(values, limits);
         TlsOptions tls = new();
