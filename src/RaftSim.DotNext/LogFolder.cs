@@ -47,17 +47,16 @@ internal sealed class LogFolder(string path)
     {
         OpenPages(StoredEntries.Metadata, StoredEntries.MetadataPageBytes);
         OpenPages(StoredEntries.Data, StoredEntries.DataPageBytes);
-        foreach (string file in new[] { "state", StoredEntries.Checkpoint, "replacing" })
-        {
-            Create(Path.Combine(path, file), 0);
-        }
-
-        SyncFolder(path);
-        byte[] mark = File.ReadAllBytes(_replacingFile);
-        long replacing = mark.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(mark) : 0;
+        Create(Path.Combine(path, "state"), 0);
+        Create(Path.Combine(path, StoredEntries.Checkpoint), 0);
+        long? replacing = File.Exists(_replacingFile) ? MarkIn(File.ReadAllBytes(_replacingFile)) : null;
         (LastTerm, _address) = new StoredEntries(path).Recover(snapshot, replacing);
+
+        // Only now, because its absence shows that an earlier release has written the entries.
+        Create(_replacingFile, 0);
+        SyncFolder(path);
         _nextDataPage = _address / StoredEntries.DataPageBytes;
-        _isReplacing = replacing != 0;
+        _isReplacing = replacing > 0;
         EndReplacing();
         return new()
         {
@@ -111,6 +110,8 @@ internal sealed class LogFolder(string path)
             _isReplacing = false;
         }
     }
+
+    private static long MarkIn(byte[] bytes) => bytes.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(bytes) : 0;
 
     private static void Create(string file, int bytes)
     {

@@ -42,8 +42,10 @@ internal sealed class StoredEntries(string path)
     /// it. Throws <see cref="ServerFailedException"/> for other damage, because the entry may have been acknowledged.
     /// </summary>
     /// <param name="snapshot">The end of the server's latest snapshot. Earlier entries are not needed.</param>
-    /// <param name="replacing">The index from which entries were being replaced, or 0 if that is not known.</param>
-    public (long Term, long Address) Recover(LogPosition snapshot, long replacing)
+    /// <param name="replacing">
+    /// The index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not known.
+    /// </param>
+    public (long Term, long Address) Recover(LogPosition snapshot, long? replacing)
     {
         string file = Path.Combine(path, Checkpoint);
         byte[] checkpoint = File.ReadAllBytes(file);
@@ -55,7 +57,8 @@ internal sealed class StoredEntries(string path)
         long start = (long)snapshot.Index.Value;
         long commit = Math.Max(start, checkpoint.Length > 0 ? NumberAt(checkpoint, CommitOffset) : 0);
         long stored = Math.Max(commit, checkpoint.Length > 0 ? NumberAt(checkpoint, LastOffset) : 0);
-        long last = CheckThrough(snapshot, commit, replacing > 0 ? Math.Clamp(replacing - 1, commit, stored) : stored);
+        long kept = replacing > 0 ? Math.Clamp(replacing.Value - 1, commit, stored) : stored;
+        long last = CheckThrough(snapshot, commit, kept, mayBeReplacement: replacing is null);
         if (last < stored)
         {
             BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), last);
@@ -75,7 +78,7 @@ internal sealed class StoredEntries(string path)
 
     // Returns the last index to keep. Earlier releases did not record a replacement, so it is also recognized by its traces:
     // the contents of new entries follow those of all old ones, and terms never decrease in a log.
-    private long CheckThrough(LogPosition snapshot, long commit, long last)
+    private long CheckThrough(LogPosition snapshot, long commit, long last, bool mayBeReplacement)
     {
         long start = (long)snapshot.Index.Value;
         long term = (long)snapshot.Term.Value;
@@ -87,7 +90,7 @@ internal sealed class StoredEntries(string path)
 
             // The slot at the end of a snapshot from the leader was never written, or belongs to another entry.
             bool follows = index > start + 1 || SlotOf(start).Term == term;
-            isReplacement |= index > commit && follows && slot.Address > end;
+            isReplacement |= mayBeReplacement && index > commit && follows && slot.Address > end;
             if (!IsIntact(slot))
             {
                 return isReplacement ? index - 1 : throw Damaged($"entry {index} of the log in {path}");

@@ -85,6 +85,20 @@ public sealed class LogFolderTests : IDisposable
             refused.Message);
     }
 
+    // Goal: damage to entries that have replaced others, and were acknowledged, is not mistaken for an interrupted replacement.
+    [Fact]
+    public async Task Damage_after_a_replacement_is_refused()
+    {
+        await ReplaceAsync(2, 3);
+        byte[] data = await File.ReadAllBytesAsync(At("after", "data", "0"));
+        data[Array.IndexOf(data, (byte)15)] ^= 1;
+        await File.WriteAllBytesAsync(At("after", "data", "0"), data);
+
+        ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(() => TermsAsync("after"));
+
+        Assert.StartsWith("entry 5 of the log", refused.Message, StringComparison.Ordinal);
+    }
+
     // Goal: a server that has stored a snapshot of the leader drops its own entries of earlier terms after that snapshot.
     [Fact]
     public async Task Entries_that_a_snapshot_has_superseded_are_dropped()
