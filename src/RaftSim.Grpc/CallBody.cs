@@ -86,13 +86,16 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null) => body.Complete(exception);
 
-    /// <summary>Throws <see cref="RpcException"/> if what was read does not fit.</summary>
-    public void RequireRoom()
+    /// <summary>
+    /// Counts a message that was read by its true size, which is known only now if it was compressed. Throws
+    /// <see cref="RpcException"/> if it did not fit.
+    /// </summary>
+    public void Settle(int bytes)
     {
-        if (_isRefused)
-        {
-            throw ProtocolMap.ToException(CallMemory.Full);
-        }
+        RequireRoom();
+        long excess = Math.Max(0, _held - CallMemory.CountOf(bytes));
+        memory.Messages.Return(excess);
+        _held -= excess;
     }
 
     /// <summary>Stops counting the messages that were read.</summary>
@@ -115,5 +118,13 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     {
         Release();
         memory.Replies.Return(ReplyBytes);
+    }
+
+    private void RequireRoom()
+    {
+        if (_isRefused)
+        {
+            throw ProtocolMap.ToException(CallMemory.Full);
+        }
     }
 }

@@ -65,7 +65,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         {
             while (await HasNextAsync(batches, reading).ConfigureAwait(false))
             {
-                body.RequireRoom();
+                body.Settle(batches.Current.Length);
 
                 // Tokens expire, so the rights are determined again for each batch.
                 AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
@@ -104,7 +104,12 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         where TMessage : IMessage
     {
         CallBody body = context.GetHttpContext().Features.GetRequiredFeature<CallBody>();
-        body.RequireRoom();
+        body.Settle(request switch
+        {
+            ProposeRequest command => command.Payload.Length,
+            Server.QueryRequest query => query.Query.Length,
+            _ => 0,
+        });
         TMessage message = await server.RequestAsync(request, context.CancellationToken).ConfigureAwait(false) switch
         {
             TReply reply => toMessage(reply),

@@ -9,6 +9,7 @@ using RaftSim.Grpc.Protocol;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Grpc;
@@ -128,15 +129,26 @@ public sealed class CallLimitTests : IDisposable
     public async Task A_compressed_message_has_the_same_limit(int bytes, StatusCode expected)
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);
-        await using MemoryStream compressed = new();
-        await using (GZipStream gzip = new(compressed, CompressionLevel.Fastest, leaveOpen: true))
+        Assert.Equal(expected, await CallAsync(port, "Apply", "", Compressed(new byte[bytes]), isComplete: true));
+    }
+
+    // Goal: compressed commands that wait for the server count by their true size, so many can wait at once.
+    [Fact]
+    public async Task Many_compressed_commands_can_wait()
+    {
+        using Waiting server = new();
+        await using GrpcPort port = await GrpcPort.StartAsync(server);
+        Prng prng = new(1);
+        byte[] message = Compressed([.. Enumerable.Range(0, 5_000).Select(_ => (byte)prng.Below(256))]);
+        List<Task<StatusCode>> calls = [];
+        for (int i = 0; i < 30; i++)
         {
-            new ApplyRequest { Command = UnsafeByteOperations.UnsafeWrap(new byte[bytes]) }.WriteTo(gzip);
+            calls.Add(CallAsync(port, "Apply", "", message, isComplete: true));
+            await Task.WhenAny(calls[^1], server.Arrivals.WaitAsync(_end.Token));
         }
 
-        byte[] message = Framed(compressed.ToArray());
-        message[0] = 1;
-        Assert.Equal(expected, await CallAsync(port, "Apply", "", message, isComplete: true));
+        server.Answer.SetResult(new CommandReply(new(1), default));
+        Assert.All(await Task.WhenAll(calls), status => Assert.Equal(StatusCode.OK, status));
     }
 
     // Goal: a message that is no protobuf is refused as the caller's mistake.
@@ -147,6 +159,19 @@ public sealed class CallLimitTests : IDisposable
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);
         Assert.Equal(StatusCode.InvalidArgument, await CallAsync(port, method, "", Framed([0x0A, 0x7F]), isComplete: true));
+    }
+
+    private static byte[] Compressed(byte[] command)
+    {
+        using MemoryStream compressed = new();
+        using (GZipStream gzip = new(compressed, CompressionLevel.Fastest, leaveOpen: true))
+        {
+            new ApplyRequest { Command = UnsafeByteOperations.UnsafeWrap(command) }.WriteTo(gzip);
+        }
+
+        byte[] message = Framed(compressed.ToArray());
+        message[0] = 1;
+        return message;
     }
 
     private static void WithTokens(OperatorApiOptions options)
@@ -177,6 +202,26 @@ public sealed class CallLimitTests : IDisposable
         using HttpResponseMessage response = await _http.SendAsync(request, _end.Token);
         string status = response.Headers.Concat(response.TrailingHeaders).Single(one => one.Key == "grpc-status").Value.Single();
         return (StatusCode)int.Parse(status, CultureInfo.InvariantCulture);
+    }
+
+    // A server that answers all requests at once, when the test says so.
+    private sealed class Waiting : IOperator, IDisposable
+    {
+        public string Name => "s1";
+
+        public string Region => "global";
+
+        public SemaphoreSlim Arrivals { get; } = new(0);
+
+        public TaskCompletionSource<ServerReply> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+        {
+            Arrivals.Release();
+            return Answer.Task;
+        }
+
+        public void Dispose() => Arrivals.Dispose();
     }
 
     private sealed class Content(byte[] bytes, bool isComplete) : HttpContent
