@@ -81,6 +81,8 @@ internal static class PlainText
         public override void WriteLine(string? value) => inner.WriteLine(Escape(value ?? "", keepsLines: true));
 
         public override void Flush() => inner.Flush();
+
+        public override Task FlushAsync() => inner.FlushAsync();
     }
 
     // A display marks its own control sequences as such.

@@ -9,7 +9,6 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
 {
     private static readonly JsonSerializerOptions _json = new()
     {
-        AllowDuplicateProperties = false,
         AllowTrailingCommas = true,
         PropertyNameCaseInsensitive = true,
         ReadCommentHandling = JsonCommentHandling.Skip,
@@ -107,6 +106,8 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private sealed record Token(
         string? Name, string? Secret, string? SecretSha256, string? Type, string[]? Policies, DateTimeOffset? ExpirationTime)
     {
-        internal string Kind => Type?.ToUpperInvariant() ?? "";
+        // With policies, any other type has always meant a client.
+        internal string Kind =>
+            Policies is { Length: > 0 } && Type is not "management" ? "CLIENT" : Type?.ToUpperInvariant() ?? "";
     }
 }

@@ -25,8 +25,8 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
     public KnownAccess Known => _known;
 
     /// <summary>
-    /// Whether the server has had a leader since its start. Until then it has only the records of its last snapshot, which may
-    /// include a token that was deleted since.
+    /// Whether the server has had a leader since its start, and has applied the log that it started with. Until then it may have
+    /// only the records of its last snapshot, including a token that was deleted since.
     /// </summary>
     public bool IsComplete => _isComplete;
 
@@ -63,10 +63,16 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
     public async Task CatchUpAsync(CancellationToken cancellation)
     {
         AgentReply? agent = await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply;
-        if (!_isComplete && agent?.LeaderContact is null)
+        if (!_isComplete && !HasAppliedOwnLog(agent))
         {
             await UpdateAsync(isStale: false, cancellation).ConfigureAwait(false);
             return;
+        }
+
+        if (!_isComplete)
+        {
+            // The server may have applied the rest of its log since the copy was made.
+            await UpdateAsync(isStale: true, cancellation).ConfigureAwait(false);
         }
 
         if (agent is { Status: { Leader.IsNone: false } status } && !(_isComplete && status.Leader == status.Self))
@@ -82,6 +88,10 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
         wait,
         end => server is ServerHost host ? host.WhenStatusAsync(now => now.RecordsIndex > index, end) : AskUntilAsync(index, end),
         cancellation);
+
+    // A leader may have replaced the end of that log by fewer entries.
+    private static bool HasAppliedOwnLog(AgentReply? agent) => agent is { LeaderContact: not null, Status: { } status }
+        && (status.Applied >= agent.RecoveredThrough || status.Applied >= status.LastIndex);
 
     private async Task AskUntilAsync(LogIndex index, CancellationToken cancellation)
     {

@@ -64,6 +64,6 @@ internal sealed partial class AccessLog(TimeProvider time)
     [LoggerMessage(222, LogLevel.Warning, "{Count} denied requests were counted and not logged")]
     private static partial void LogOmitted(ILogger logger, long count);
 
-    [LoggerMessage(223, LogLevel.Warning, "Nomad would refuse {Problem}; it keeps the meaning that version 0.1 gave it")]
+    [LoggerMessage(223, LogLevel.Warning, "{Problem}; it keeps the meaning that version 0.1 gave it")]
     private static partial void LogOutdated(ILogger logger, string problem);
 }

@@ -24,7 +24,7 @@ internal sealed class AccessSettings
         {
             try
             {
-                _policies.Add(name, PolicyText.Read(text));
+                _policies.Add(name, WithoutNewRights(name, PolicyText.Read(text), OldPolicyText.Read(text)));
             }
             catch (FormatException e)
             {
@@ -33,7 +33,7 @@ internal sealed class AccessSettings
                 if (OldPolicyText.Read(text) is { } rules)
                 {
                     _policies.Add(name, rules);
-                    _warnings = [.. _warnings, problem];
+                    _warnings = [.. _warnings, $"Nomad would refuse {problem}"];
                 }
                 else
                 {
@@ -63,6 +63,18 @@ internal sealed class AccessSettings
 
     /// <summary>Returns the problems of the policies that only version 0.1 accepts, to the first caller.</summary>
     public string[] TakeWarnings() => _warnings.Length == 0 ? [] : Interlocked.Exchange(ref _warnings, []);
+
+    // Version 0.1 skipped some attributes, such as those with a capital letter. An upgrade must not make them grant anything.
+    private PolicyRules WithoutNewRights(string name, PolicyRules rules, PolicyRules? before)
+    {
+        if (before is not { } old || (rules.Allows & ~old.Allows) == AccessRights.None)
+        {
+            return rules;
+        }
+
+        _warnings = [.. _warnings, $"Nomad would grant more by policy {UserText.Shown(name)}: use lower case, and each key once"];
+        return rules with { Allows = old.Allows };
+    }
 
     private void Add(AccessToken token, string what, AccessOptions options)
     {

@@ -83,7 +83,7 @@ internal sealed class TokenApi(AccessCalls calls)
 
     private Task<Answer> BootstrapAsync(ApiRequest request, string secret)
     {
-        if (!Guid.TryParseExact(secret, "D", out _))
+        if (!Guid.TryParse(secret, out _))
         {
             return ApiCalls.BadRequest("invalid acl token");
         }

@@ -8,9 +8,10 @@ public sealed class AccessFileTests : IDisposable
 {
     private const string Good = """
         {
-          // Comments may stay.
+          // Comments may stay. Version 0.1.0 also accepted a name twice, and any type for a token with policies.
+          "Tokens": [],
           "Policies": { "board": "operator { policy = \"read\" }" },
-          "Tokens": [ { "Name": "board", "Secret": "0b6bd372-5a2c-4bd4-a8c1-6f0d9e1d0d3a", "Policies": [ "board" ] } ],
+          "Tokens": [ { "Type": "reader", "Secret": "0b6bd372-5a2c-4bd4-a8c1-6f0d9e1d0d3a", "Policies": [ "board" ] } ],
         }
         """;
 
@@ -47,8 +48,7 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("""{"Token":[]}""", "'Token'")]
     [InlineData("""{"Tokens":[{"Type":"managment"}]}""", "Type \"managment\": must be client or management")]
     [InlineData("""{"Tokens":[{"Secret":"sixteen-letters!","Type":"Management"},{}]}""", "token 2: ")]
-    [InlineData("""{"Policies":{"a":"","a":""}}""", "Duplicate properties")]
-    [InlineData("""{"Tokens":[],"tokens":[]}""", "Duplicate property ")]
+    [InlineData("""{"Tokens":[{"Name": first, "Secret":"never-to-be-shown"}]}""", "A text must be in quotes. Line 1")]
     [InlineData(null, "Could not find file")]
     public async Task A_wrong_file_is_named(string? text, string rule)
     {
@@ -64,5 +64,6 @@ public sealed class AccessFileTests : IDisposable
 
         Assert.StartsWith("error: --acl-file acl.json: ", line, StringComparison.Ordinal);
         Assert.Contains(rule, line, StringComparison.Ordinal);
+        Assert.DoesNotContain("never-to-be-shown", line, StringComparison.Ordinal);
     }
 }

@@ -72,6 +72,23 @@ public sealed class FollowerAccessTests
         Assert.Equal(403, (await lagging.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
     }
 
+    // Goal: a server that has lost its leader before it has applied its own log accepts no token of its snapshot.
+    [Fact]
+    public async Task A_server_that_has_not_applied_its_log_knows_no_token()
+    {
+        await using LocalCluster cluster = await StartAsync("builtin");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using GuardedApi restarted = await OfAsync(new WatchedServer(leader, (request, reply) => (request, reply) switch
+        {
+            (GetRecordsRequest { Stale: false }, _) => new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"),
+            (_, AgentReply agent) =>
+                agent with { Status = agent.Status with { Applied = new(1) }, RecoveredThrough = agent.Status.LastIndex },
+            _ => reply,
+        }));
+        Reply reply = await restarted.GetAsync("/v1/agent/self");
+        Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text));
+    }
+
     private static async Task<LocalCluster> StartAsync(string engine)
     {
         LocalCluster cluster = await Quick.StartAsync(engine: engine);

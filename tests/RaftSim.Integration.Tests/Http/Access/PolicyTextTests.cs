@@ -156,8 +156,19 @@ public sealed class PolicyTextTests
         AccessSettings settings = new(options);
         Assert.Empty(settings.Problems);
         Assert.Equal("n", LettersOf(settings.Policies["twice"]));
-        Assert.Equal("policy \"twice\": node must occur only once", Assert.Single(settings.TakeWarnings()));
+        Assert.Equal("Nomad would refuse policy \"twice\": node must occur only once", Assert.Single(settings.TakeWarnings()));
         Assert.Empty(settings.TakeWarnings());
+    }
+
+    // Goal: an attribute that version 0.1 skipped grants nothing after the upgrade, and the log says so.
+    [Fact]
+    public void An_old_policy_of_the_settings_gains_no_right()
+    {
+        AccessOptions options = new();
+        options.Policies["board"] = "operator { policy = \"read\" Capabilities = [\"snapshot-save\"] }";
+        AccessSettings settings = new(options);
+        Assert.Equal(AccessRights.OperatorRead, settings.Policies["board"].Rights);
+        Assert.Contains("would grant more", Assert.Single(settings.TakeWarnings()), StringComparison.Ordinal);
     }
 
     // Goal: a refusal names its cause.
