@@ -16,12 +16,12 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     /// <summary>The name of a server whose name is not known.</summary>
     public const string Unknown = "(unknown)";
 
-    /// <summary>Returns the servers, ordered by id.</summary>
+    /// <summary>Returns the servers, ordered by id, including those that others have replaced.</summary>
     /// <param name="status">The state of this server's consensus.</param>
     /// <param name="leadsSince">When this server last became the leader.</param>
     /// <param name="startedWith">The last entry that its log had at the start.</param>
     /// <param name="now">The time.</param>
-    public IReadOnlyList<AgentMember> List(RaftStatus status, MonoTime leadsSince, LogIndex startedWith, MonoTime now)
+    public Sighting[] List(RaftStatus status, MonoTime leadsSince, LogIndex startedWith, MonoTime now)
     {
         // A new leader, and a follower that has lost its leader, need some time to hear the others themselves.
         bool leads = status.Role == RaftRole.Leader;
@@ -52,11 +52,18 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         }
 
         seen[status.Self] = new(DescribeSelf(status.Self), IsAlive: true, now);
-        return WithoutReplaced([.. seen.Values.Select(one => one with
+        return [.. seen.Values.Select(one => one with
         {
             Member = one.Member with { Status = StatusOf(one, status.Configuration) },
-        })]);
+        })];
     }
+
+    /// <summary>Leaves out each server that has left, if a later one has its address or its name.</summary>
+    public static AgentMember[] WithoutReplaced(Sighting[] all) =>
+    [
+        .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
+            .Select(static one => one.Member),
+    ];
 
     // The newer description counts, unless it is one without an announcement.
     private Sighting Merge(Sighting? told, Member heard, MonoTime now)
@@ -68,13 +75,6 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
             told is { IsAlive: true } || IsRecent(heard.HeardAt, now),
             told?.At > heard.HeardAt ? told.At : heard.HeardAt);
     }
-
-    // A server that has left is listed until a later one has its address or its name.
-    private static AgentMember[] WithoutReplaced(Sighting[] all) =>
-    [
-        .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
-            .Select(static one => one.Member),
-    ];
 
     private static bool Replaces(Sighting later, Sighting left) =>
         (later.Member.Status != NodeStatus.Left || later.At > left.At)
@@ -106,6 +106,6 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     private bool IsRecent(MonoTime time, MonoTime now) => now - time <= options.FailureTimeout;
 
-    // What is known about a server, and when the last of it was learned.
-    private sealed record Sighting(AgentMember Member, bool IsAlive, MonoTime At);
+    /// <summary>What is known about a server, and when the last of it was learned.</summary>
+    internal sealed record Sighting(AgentMember Member, bool IsAlive, MonoTime At);
 }

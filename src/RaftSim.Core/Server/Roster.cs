@@ -47,7 +47,7 @@ internal sealed class Roster(ulong firstVersion)
     }
 
     /// <summary>On the leader: records what it knows now.</summary>
-    public void Update(IReadOnlyList<AgentMember> members, MonoTime now)
+    public void Update(IEnumerable<AgentMember> members, MonoTime now)
     {
         MissingSince = MonoTime.Never;
         foreach (AgentMember member in members)

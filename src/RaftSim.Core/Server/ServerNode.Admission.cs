@@ -148,6 +148,21 @@ public sealed partial class ServerNode
         return former;
     }
 
+    // A member that restarts with the name of another keeps its vote, because the cluster may need it.
+    private void ReportNamesake(in Envelope envelope, Announcement announcement)
+    {
+        Configuration configuration = _raft!.Configuration;
+        foreach (ConfiguredServer server in configuration.Contains(envelope.From) ? configuration.Servers : [])
+        {
+            if (server.Id != envelope.From && string.Equals(NameOf(server), announcement.MemberName, StringComparison.Ordinal))
+            {
+                RefuseOnce(EventAction.Contact, ReasonCode.SameName,
+                    $"the members at {server.Address} and {envelope.FromAddress} are both called {announcement.Name}: "
+                    + "give each a name of its own", envelope.From);
+            }
+        }
+    }
+
     private string NameOf(in ConfiguredServer server) => server.Id == Id ? _names.Own : _names.Of(server);
 
     // Removes a configured server that has the id, the address or the name of another one, after it has been silent for the

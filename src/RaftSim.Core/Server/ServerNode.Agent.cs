@@ -9,7 +9,7 @@ public sealed partial class ServerNode
     private AgentReply DescribeAgent(MonoTime now)
     {
         RaftStatus status = _raft!.Status;
-        return new AgentReply(status, ListMembers(status, now))
+        return new AgentReply(status, MemberView.WithoutReplaced(ListMembers(status, now)))
         {
             Leader = status.Leader.IsNone ? default : AddressOf(status.Leader),
             LeaderContact = status.LeaderContact is { } heard ? now - heard : null,
@@ -17,7 +17,7 @@ public sealed partial class ServerNode
         };
     }
 
-    private IReadOnlyList<AgentMember> ListMembers(RaftStatus status, MonoTime now) =>
+    private MemberView.Sighting[] ListMembers(RaftStatus status, MonoTime now) =>
         _memberView.List(status, _leadsSince, _recoveredThrough, now);
 
     private RaftConfigurationReply DescribeConfiguration()

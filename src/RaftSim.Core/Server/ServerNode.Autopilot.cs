@@ -42,7 +42,7 @@ public sealed partial class ServerNode
 
             if (ready.StatsFrom.Count > 0)
             {
-                _roster.Update(ListMembers(_raft!.Status, now), now);
+                _roster.Update(ListMembers(_raft!.Status, now).Select(static server => server.Member), now);
             }
 
             foreach (ServerId server in ready.StatsFrom)

@@ -40,6 +40,7 @@ public sealed partial class ServerNode
     // No caller waits for the join that a server was started with, so the log must say why it does not succeed.
     private void FollowJoin(MonoTime now)
     {
+        ForgetSilentFormerCluster(now);
         _asksToJoin &= !IsMember;
         _firstJoin = IsEmpty ? _firstJoin : null;
         if (now - _startedAt >= _options.FailureTimeout && _firstJoin?.Conclude() is { Joined: 0 } outcome)
@@ -141,8 +142,13 @@ public sealed partial class ServerNode
         ServerAddress asked = answer.AskedAt;
         if (DifferenceFrom(envelope, answer) is { } difference)
         {
-            Object(asked, difference, envelope.From, isFinal: !_transport.Reroute(asked));
+            Object(asked, difference, envelope.From, isFinal: !TryNextRecord(asked, envelope));
             return;
+        }
+
+        if (!answer.IsEmpty)
+        {
+            HearFormerCluster(now);
         }
 
         if (answer.Rejection.Length > 0)
@@ -167,14 +173,14 @@ public sealed partial class ServerNode
         {
             string text = $"{answer.Name} at {envelope.FromAddress} belongs to no cluster yet";
             ForAllJoins(attempt => attempt.Objected(asked, text, isFinal: false));
-            _transport.Reroute(asked);
+            TryNextRecord(asked, envelope);
             return;
         }
 
         if (answer.LeaderAt.IsNone)
         {
             _firstJoin?.Objected(asked, $"{answer.Name} at {envelope.FromAddress} knows no leader", isFinal: false);
-            _transport.Reroute(asked);
+            TryNextRecord(asked, envelope);
         }
 
         _asksToJoin |= _joinAttempts.Count > 0;
@@ -184,6 +190,10 @@ public sealed partial class ServerNode
             Announce(answer.LeaderAt, wantsAnswer: true);
         }
     }
+
+    // A name that is the server's own has no better record, and its connections may carry votes.
+    private bool TryNextRecord(ServerAddress asked, in Envelope answer) =>
+        !asked.IsSameAs(answer.FromAddress) && _transport.Reroute(asked);
 
     // Handles a message from this server to itself: an address to join may be another name for its own one.
     private void HearItself(in Envelope envelope)

@@ -296,6 +296,11 @@ public sealed partial class ServerNode
         }
 
         Member member = _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
+        if (!string.Equals(member.Announcement?.Name, announcement.Name, StringComparison.Ordinal))
+        {
+            ReportNamesake(envelope, announcement);
+        }
+
         (member.Announcement, member.AnnouncedAt) = (announcement, now);
         if (!announcement.TwinAt.IsNone && !announcement.TwinAt.IsSameAs(_options.Address))
         {

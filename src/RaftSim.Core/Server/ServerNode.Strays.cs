@@ -13,6 +13,9 @@ public sealed partial class ServerNode
     // The latest message of another cluster to this server's former self, as a line for the operator, and its time.
     private (string Text, MonoTime At)? _claim;
 
+    // Set while an empty server asks to join only because a cluster has written to its former self.
+    private MonoTime? _formerClusterHeardAt;
+
     private void TakeStray(in Envelope envelope, MonoTime now)
     {
         bool isForFormerSelf = envelope.ToAddress.IsSameAs(_options.Address);
@@ -32,6 +35,7 @@ public sealed partial class ServerNode
             if (isForFormerSelf && MayForm && Cluster.IsNone && !_first!.IsListed(envelope.FromAddress))
             {
                 _asksToJoin = true;
+                _formerClusterHeardAt = now;
                 Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
                     $"{_options.Name} forms no cluster and asks to join: {WhoWrites(envelope)}", envelope.From);
             }
@@ -40,6 +44,7 @@ public sealed partial class ServerNode
             if (_asksToJoin)
             {
                 AddContact(envelope.FromAddress);
+                HearFormerCluster(now);
             }
         }
         else if (isForFormerSelf && envelope.Cluster != Cluster)
@@ -48,6 +53,19 @@ public sealed partial class ServerNode
                 + $"If {_options.Name} has lost its data, {JoinInstead} {envelope.FromAddress}", now);
             RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, _claim.Value.Text, envelope.From);
             AnswerStray(envelope, default, now);
+        }
+    }
+
+    private void HearFormerCluster(MonoTime now) => _formerClusterHeardAt = _formerClusterHeardAt is null ? null : now;
+
+    // That cluster may be gone, or unable to admit this server. It must not keep the listed servers from forming one forever.
+    private void ForgetSilentFormerCluster(MonoTime now)
+    {
+        _formerClusterHeardAt = Cluster.IsNone ? _formerClusterHeardAt : null;
+        if (now - _formerClusterHeardAt > _options.FailureTimeout * 2)
+        {
+            (_formerClusterHeardAt, _asksToJoin) = (null, false);
+            _contacts.Clear();
         }
     }
 

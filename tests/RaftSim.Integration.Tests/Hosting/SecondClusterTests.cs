@@ -41,6 +41,19 @@ public sealed class SecondClusterTests
         await servers.UntilAsync(async () => (await api.SendAsync("POST", "/v1/acl/bootstrap")).Status == 200);
     }
 
+    // Goal: a cluster that cannot admit the new server at its member's address keeps it from forming only while it writes there.
+    [Fact]
+    public async Task A_server_forms_its_cluster_when_the_other_one_has_stopped_writing()
+    {
+        await using HandMadeServers servers = new(Engines.Builtin);
+        ServerHost leader = await LoseFounderAsync(servers);
+        ServerHost other = await servers.StartAsync(
+            "e1", "s1:1", options => (options.Region, options.FormationDelay) = ("eu", Duration.Seconds(2)));
+        await servers.ReportAsync(other, "is of region");
+        await leader.RequestAsync(new RemoveServerRequest(null, "s1:1"));
+        await servers.VotersAsync(other, 1);
+    }
+
     // Returns the leader of the two that remain.
     private static async Task<ServerHost> LoseFounderAsync(HandMadeServers servers)
     {

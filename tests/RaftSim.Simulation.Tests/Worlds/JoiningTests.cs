@@ -236,6 +236,36 @@ public sealed class JoiningTests
         Assert.Contains(events.RefusalsOf(1), text => text.Contains("belongs to the running server", StringComparison.Ordinal));
     }
 
+    // Goal: a server that was refused for its name, and has stopped, is no longer listed on any server.
+    [Fact]
+    public void A_refused_namesake_disappears_when_it_stops()
+    {
+        SimWorld world = World(13, new(), (options, _) => options with { Name = "s1" });
+        world.AwaitLeader();
+        world.Admit();
+        world.RunFor(Duration.Seconds(10));
+        world.Crash(3);
+        world.RunFor(Duration.Seconds(10));
+        Assert.All([0, 1, 2], server => Assert.Equal(3, world.Ask<AgentReply>(server, new GetAgentRequest()).Members.Count));
+    }
+
+    // Goal: a member that restarts with the name of another is reported.
+    [Fact]
+    public void Two_members_with_one_name_are_reported()
+    {
+        RaisedEvents events = new();
+        SimWorld world = World(14, events);
+        world.RunFor(Duration.Seconds(10));
+        world.Crash(2);
+        world.Servers[2].Options = world.Servers[2].Options with { Name = "s1" };
+        world.Restart(2);
+        world.RunFor(Duration.Seconds(10));
+        Assert.Contains(
+            "the members at s1:4647 and s2:4647 are both called s1: give each a name of its own",
+            events.RefusalsOf(0),
+            StringComparer.Ordinal);
+    }
+
     // Goal: a server that was started to join, and cannot, says why in one line.
     [Fact]
     public void A_join_without_success_says_why()
