@@ -132,7 +132,7 @@ public sealed class CallLimitTests : IDisposable
         Assert.Equal(expected, await CallAsync(port, "Apply", "", Compressed(new byte[bytes]), isComplete: true));
     }
 
-    // Goal: compressed commands that wait for the server count by their true size, so many can wait at once.
+    // Goal: compressed commands that wait for the server count by their true size. Thirty can wait at once.
     [Fact]
     public async Task Many_compressed_commands_can_wait()
     {
