@@ -38,9 +38,9 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
             configured = server.Address == address ? server : configured;
         }
 
-        if (Roster?.Find(configured.Id)?.Member is { Version.Length: > 0 } told)
+        if (InRoster(configured.Id) is { } reported)
         {
-            return told.Node;
+            return reported;
         }
 
         foreach (ListedPeer peer in options.Peers)
@@ -55,6 +55,9 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
     }
 
     /// <summary>Returns the name of another server, wherever it runs; empty if it is not known.</summary>
-    internal string Of(in ConfiguredServer server) => members.Find(server.Id, server.Disk)?.Announcement?.MemberName
-        ?? (Roster?.Find(server.Id)?.Member is { Version.Length: > 0 } told ? told.Node : server.JoinedAs);
+    internal string Of(in ConfiguredServer server) =>
+        members.Find(server.Id, server.Disk)?.Announcement?.MemberName ?? InRoster(server.Id) ?? server.JoinedAs;
+
+    // An entry without a version does not come from an announcement, so its name is only the leader's guess.
+    private string? InRoster(ServerId id) => Roster?.Find(id)?.Member is { Version.Length: > 0 } member ? member.Node : null;
 }

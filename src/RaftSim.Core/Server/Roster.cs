@@ -10,7 +10,7 @@ internal sealed record RosterPart(ulong Since, ulong Through, IReadOnlyList<Agen
 
 /// <summary>
 /// What a leader knows about all servers. Followers do not hear from each other, so the leader sends them the changes of its
-/// roster with its requests for stats. A roster only informs operators: no decision about a vote depends on it.
+/// roster with its requests for stats. Its statuses only inform operators. Its names also count when a server is admitted.
 /// </summary>
 /// <param name="firstVersion">A random number, so that the versions of two leaders differ.</param>
 internal sealed class Roster(ulong firstVersion)

@@ -20,19 +20,19 @@ internal sealed class RequestFields
     public RequestFields(ReadOnlySpan<byte> json, string type)
     {
         _type = type;
-        if (KindOf(json) is not ("object" or "null"))
+        if (GoJsonWalk.KindOf(json) is not ("object" or "null"))
         {
-            throw new FormatException($"json: cannot unmarshal {KindOf(json)} into Go value of type structs.{type}");
+            throw new FormatException($"json: cannot unmarshal {GoJsonWalk.KindOf(json)} into Go value of type structs.{type}");
         }
 
-        for (GoJsonWalk members = new(json); KindOf(json) is "object" && members.MoveNext();)
+        for (GoJsonWalk members = new(json); GoJsonWalk.KindOf(json) is "object" && members.MoveNext();)
         {
             _values[members.Name] = members.Value.ToArray();
         }
     }
 
     /// <summary>Returns the kind of a member's value: null, string, number, bool, array or object.</summary>
-    public string KindOf(string name) => KindOf(_values.GetValueOrDefault(name));
+    public string KindOf(string name) => GoJsonWalk.KindOf(_values.GetValueOrDefault(name));
 
     /// <summary>Returns a string.</summary>
     public string Text(string name) => TextOf(_values.GetValueOrDefault(name), name);
@@ -64,22 +64,12 @@ internal sealed class RequestFields
         }
     }
 
-    private static string KindOf(ReadOnlySpan<byte> json) => (json.IsEmpty ? 'n' : (char)json[0]) switch
-    {
-        'n' => "null",
-        '"' => "string",
-        't' or 'f' => "bool",
-        '[' => "array",
-        '{' => "object",
-        _ => "number",
-    };
-
     private string TextOf(byte[]? json, string name) =>
         Checked(json, name, "string", "string") is { } quoted ? GoJsonWalk.Unquote(quoted) : "";
 
     private byte[]? Find(string name, string kind, string goType) => Checked(_values.GetValueOrDefault(name), name, kind, goType);
 
-    private byte[]? Checked(byte[]? json, string name, string kind, string goType) => KindOf(json) switch
+    private byte[]? Checked(byte[]? json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
     {
         "null" => null,
         var found => string.Equals(found, kind, StringComparison.Ordinal) ? json : throw Wrong(found, name, goType),

@@ -15,6 +15,17 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
     /// <summary>The value of the current member in its original form.</summary>
     public ReadOnlySpan<byte> Value { get; private set; }
 
+    /// <summary>Returns the kind of a value as Go's errors name it. A missing value counts as null.</summary>
+    public static string KindOf(ReadOnlySpan<byte> json) => (json.IsEmpty ? 'n' : (char)json[0]) switch
+    {
+        '{' => "object",
+        '[' => "array",
+        '"' => "string",
+        't' or 'f' => "bool",
+        'n' => "null",
+        _ => "number",
+    };
+
     /// <summary>Moves to the next member; returns false after the last one.</summary>
     public bool MoveNext()
     {

@@ -37,14 +37,14 @@ internal sealed class AutopilotConfigurationPayload
         }
 
         // A body of null sets nothing, so the configuration is all zeros.
-        if (Kind(value) is "null")
+        if (GoJsonWalk.KindOf(value) is "null")
         {
             return true;
         }
 
-        if (Kind(value) is not "object")
+        if (GoJsonWalk.KindOf(value) is not "object")
         {
-            error = $"json: cannot unmarshal {Kind(value)} into Go value of type {GoType}";
+            error = $"json: cannot unmarshal {GoJsonWalk.KindOf(value)} into Go value of type {GoType}";
             return false;
         }
 
@@ -124,7 +124,7 @@ internal sealed class AutopilotConfigurationPayload
 
     private void Text(string field, ReadOnlySpan<byte> value, ref string text)
     {
-        switch (Kind(value))
+        switch (GoJsonWalk.KindOf(value))
         {
             case "string":
                 text = GoJsonWalk.Unquote(value);
@@ -132,14 +132,14 @@ internal sealed class AutopilotConfigurationPayload
             case "null":
                 break;
             default:
-                Mismatch(Kind(value), field, "string");
+                Mismatch(GoJsonWalk.KindOf(value), field, "string");
                 break;
         }
     }
 
     private void Bool(string field, ReadOnlySpan<byte> value, ref bool flag)
     {
-        switch (Kind(value))
+        switch (GoJsonWalk.KindOf(value))
         {
             case "bool":
                 flag = value[0] == 't';
@@ -147,14 +147,14 @@ internal sealed class AutopilotConfigurationPayload
             case "null":
                 break;
             default:
-                Mismatch(Kind(value), "Alias." + field, "bool");
+                Mismatch(GoJsonWalk.KindOf(value), "Alias." + field, "bool");
                 break;
         }
     }
 
     private void Count(string field, string type, ReadOnlySpan<byte> value, ref ulong count)
     {
-        switch (Kind(value))
+        switch (GoJsonWalk.KindOf(value))
         {
             case "number":
                 string digits = Encoding.ASCII.GetString(value);
@@ -172,7 +172,7 @@ internal sealed class AutopilotConfigurationPayload
             case "null":
                 break;
             default:
-                Mismatch(Kind(value), "Alias." + field, type);
+                Mismatch(GoJsonWalk.KindOf(value), "Alias." + field, type);
                 break;
         }
     }
@@ -187,14 +187,4 @@ internal sealed class AutopilotConfigurationPayload
     // is s, K (Kelvin) is k.
     private static string Field(string name) =>
         name.Replace('\u017f', 's').Replace('\u212a', 'k').ToUpperInvariant();
-
-    private static string Kind(ReadOnlySpan<byte> value) => (char)value[0] switch
-    {
-        '{' => "object",
-        '[' => "array",
-        '"' => "string",
-        't' or 'f' => "bool",
-        'n' => "null",
-        _ => "number",
-    };
 }

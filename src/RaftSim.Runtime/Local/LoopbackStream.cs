@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace RaftSim.Runtime;
 
-/// <summary>One end of a stream between two servers of this process.</summary>
+/// <summary>One end of a stream within this process.</summary>
 internal sealed class LoopbackStream : Stream
 {
     private readonly PipeReader _reader;
@@ -42,10 +42,10 @@ internal sealed class LoopbackStream : Stream
     }
 
     /// <summary>Creates the two ends of a stream.</summary>
-    public static (LoopbackStream Near, LoopbackStream Far) Connect()
+    public static (LoopbackStream Near, LoopbackStream Far) Connect(PipeOptions? options = null)
     {
-        Pipe there = new();
-        Pipe back = new();
+        Pipe there = new(options ?? PipeOptions.Default);
+        Pipe back = new(options ?? PipeOptions.Default);
         return (new(back.Reader, there.Writer), new(there.Reader, back.Writer));
     }
 

@@ -16,16 +16,15 @@ internal static class TlsTrial
         PipeOptions inline = new(
             readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0,
             useSynchronizationContext: false);
-        Pipe up = new(inline);
-        Pipe down = new(inline);
-        Task<string?> server = ShakeAsync(up.Reader, down.Writer, tls => tls.AuthenticateAsServerAsync(
+        (LoopbackStream near, LoopbackStream far) = LoopbackStream.Connect(inline);
+        Task<string?> server = ShakeAsync(near, tls => tls.AuthenticateAsServerAsync(
             new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = certificate,
                 EnabledSslProtocols = TlsCertificates.Versions,
                 AllowTlsResume = false,
             }));
-        Task<string?> client = ShakeAsync(down.Reader, up.Writer, tls => tls.AuthenticateAsClientAsync(
+        Task<string?> client = ShakeAsync(far, tls => tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
                 CertificateChainPolicy = TlsTrust.NewPolicy(),
@@ -35,9 +34,9 @@ internal static class TlsTrial
         return failures[0] ?? failures[1];
     }
 
-    private static async Task<string?> ShakeAsync(PipeReader input, PipeWriter output, Func<SslStream, Task> authenticate)
+    private static async Task<string?> ShakeAsync(Stream connection, Func<SslStream, Task> authenticate)
     {
-        SslStream tls = new(new End(input.AsStream(), output.AsStream()));
+        SslStream tls = new(connection);
         try
         {
             await authenticate(tls).ConfigureAwait(false);
@@ -50,45 +49,8 @@ internal static class TlsTrial
         }
         finally
         {
-            // Ends the wait of the other side.
-            await output.CompleteAsync().ConfigureAwait(false);
+            // This also closes the connection, which ends the wait of the other side.
             await tls.DisposeAsync().ConfigureAwait(false);
         }
-    }
-
-    // One end of the connection.
-    private sealed class End(Stream input, Stream output) : Stream
-    {
-        public override bool CanRead => true;
-
-        public override bool CanWrite => true;
-
-        public override bool CanSeek => false;
-
-        public override long Length => input.Length;
-
-        public override long Position
-        {
-            get => input.Position;
-            set => input.Position = value;
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            input.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            output.WriteAsync(buffer, cancellationToken);
-
-        public override int Read(byte[] buffer, int offset, int count) => input.Read(buffer, offset, count);
-
-        public override void Write(byte[] buffer, int offset, int count) => output.Write(buffer, offset, count);
-
-        public override void Flush() => output.Flush();
-
-        public override Task FlushAsync(CancellationToken cancellationToken) => output.FlushAsync(cancellationToken);
-
-        public override long Seek(long offset, SeekOrigin origin) => input.Seek(offset, origin);
-
-        public override void SetLength(long value) => output.SetLength(value);
     }
 }
