@@ -103,9 +103,12 @@ internal sealed class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Sends a signal.</summary>
-    public async Task SignalAsync(string signal)
+    public Task SignalAsync(string signal) => SignalAsync($"{_process.Id}", signal);
+
+    /// <summary>Sends a signal to any process. The shell does that, because a bare system has no program <c>kill</c>.</summary>
+    public static async Task SignalAsync(string id, string signal)
     {
-        using Process kill = Process.Start("kill", [$"-{signal}", $"{_process.Id}"]);
+        using Process kill = Process.Start("sh", ["-c", $"kill -s {signal} {id}"]);
         await kill.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
     }
 

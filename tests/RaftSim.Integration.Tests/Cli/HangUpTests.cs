@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Cli;
@@ -98,7 +97,7 @@ public sealed partial class HangUpTests : IDisposable
                 : ["script", "-q", "/dev/null", "sh", "session"]);
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Live page");
-        using Process kill = Process.Start("kill", ["-HUP", id]);
+        await ChildServer.SignalAsync(id, "HUP");
         await terminal.Out.WaitForAsync("got SIGHUP");
 
         await terminal.KillAsync();

@@ -40,7 +40,7 @@ public sealed class RouteFuzzTests
         ["prefix"] = "2b", ["region"] = "global", ["type"] = "server", ["wait"] = "1ms",
     };
 
-    // A route gets the bodies whose key is in its path, and all of them if there is none.
+    // A route gets the bodies whose key is in its path, or all of them if no key matches.
     private static readonly (string Key, string Body)[] _bodies =
     [
         ("autopilot", """{"CleanupDeadServers":true,"LastContactThreshold":"1s","MaxTrailingLogs":250,"MinQuorum":1}"""),
