@@ -6,6 +6,7 @@ namespace RaftSim;
 /// <summary>
 /// The Castagnoli checksum (CRC-32C, RFC 3720 appendix B.4). Uses the processor's instruction where there is one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
     /// <summary>

@@ -7,6 +7,7 @@ namespace RaftSim;
 /// Thrown when something impossible has happened, so that the state can no longer be trusted. A shell treats it as
 /// fatal; in the simulator it fails the seed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantException : Exception
 {
     /// <summary>Creates an exception that names the broken invariant.</summary>
@@ -20,6 +21,7 @@ public sealed class InvariantException : Exception
 }
 
 /// <summary>Assertions that stay enabled in Release builds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {
     /// <summary>Throws <see cref="InvariantException"/> when <paramref name="condition"/> does not hold.</summary>

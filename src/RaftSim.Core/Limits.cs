@@ -1,6 +1,7 @@
 namespace RaftSim;
 
 /// <summary>Upper bounds for everything that could otherwise grow without limit.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Limits
 {
     /// <summary>Maximum size of one user command: 1 MiB.</summary>

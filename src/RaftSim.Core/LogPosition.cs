@@ -5,4 +5,5 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Index">The index.</param>
 /// <param name="Term">The term of the entry at that index.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogPosition(LogIndex Index, Term Term);

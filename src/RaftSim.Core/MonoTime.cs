@@ -5,6 +5,7 @@ namespace RaftSim;
 /// value must never be stored or sent.
 /// </summary>
 /// <param name="Nanos">Nanoseconds since the origin.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MonoTime(long Nanos) : IComparable<MonoTime>
 {
     /// <summary>A moment that is never reached: "no deadline".</summary>

@@ -10,5 +10,6 @@ namespace RaftSim;
 /// </param>
 /// <param name="Configuration">That configuration, encoded as in the log.</param>
 /// <param name="Length">The size of the content in bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotHandle(
     LogPosition Last, LogIndex ConfigurationIndex, ReadOnlyMemory<byte> Configuration, long Length);

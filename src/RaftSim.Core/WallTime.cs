@@ -5,6 +5,7 @@ namespace RaftSim;
 /// timestamps), never to decide when something is due.
 /// </summary>
 /// <param name="UnixNanos">Nanoseconds since 1970; <see cref="None"/> has the smallest value.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>
 {
     /// <summary>No moment: Go's zero time, <c>0001-01-01T00:00:00Z</c>. Earlier than every other value.</summary>

@@ -6,6 +6,7 @@ namespace RaftSim.Http;
 /// Controls access to the operator API. Unless <see cref="Enabled"/> is set, every caller that reaches the port may do
 /// everything.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AccessOptions
 {
     private volatile AccessSettings? _replaced;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftSim.Http;
 
 /// <summary>
@@ -7,6 +5,7 @@ namespace RaftSim.Http;
 /// of its own web server. Of these limits, only <see cref="BodyBytesMax"/> and <see cref="RequestTimeout"/> apply
 /// there, and only to bodies.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HttpLimits
 {
     /// <summary>

@@ -38,6 +38,7 @@ public static class OperatorWebHost
     /// Reads <c>IP:port</c>. Throws <see cref="ArgumentException"/> for any other text, including one without a port.
     /// </summary>
     /// <param name="text">The text, with IPv6 in brackets.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IPEndPoint ParseAddress(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>What autopilot wants to do with a server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AutopilotActionKind : byte
 {
     /// <summary>Give a non-voter a vote.</summary>
@@ -25,6 +26,7 @@ public enum AutopilotActionKind : byte
 /// <param name="Server">The server to do it to.</param>
 /// <param name="Name">The server's member name; empty if not known.</param>
 /// <param name="Reason">The human-readable reason.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerId Server, string Name, string Reason)
 {
     internal AutopilotAction(AutopilotActionKind kind, ServerId server, string name, Why why)
@@ -35,6 +37,7 @@ public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerI
 }
 
 /// <summary>The kinds of autopilot event.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AutopilotEventKind : byte
 {
     /// <summary>A server or the cluster became healthy or unhealthy.</summary>
@@ -51,6 +54,7 @@ public enum AutopilotEventKind : byte
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Server">The server that the event is about; none if it is about the cluster.</param>
 /// <param name="Text">One human-readable line.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotEvent(AutopilotEventKind Kind, ServerId Server, string Text)
 {
     /// <summary>The event as a code, for programs.</summary>

@@ -5,6 +5,7 @@ namespace RaftSim.Autopilot;
 /// issues one action at a time. It is not thread-safe, performs no I/O and uses no Raft type. Source: raft-autopilot,
 /// run.go; for the differences see docs/AUTOPILOT.md.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class AutopilotDriver
 {
     private readonly Duration _stateInterval;

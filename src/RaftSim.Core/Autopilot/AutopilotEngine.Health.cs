@@ -14,6 +14,7 @@ public static partial class AutopilotEngine
     /// <param name="leaderTerm">The term of the last entry of the leader's log; 0 if not known.</param>
     /// <param name="leaderIndex">The index of the last entry of the leader's log; 0 if not known.</param>
     /// <param name="config">The limits.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static HealthVerdict Judge(
         NodeStatus status, in ServerStats stats, Term leaderTerm, LogIndex leaderIndex, AutopilotConfig config)
     {
@@ -49,6 +50,7 @@ public static partial class AutopilotEngine
     }
 
     /// <summary>Whether a server is healthy; see <see cref="Judge"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsHealthy(
         NodeStatus status, in ServerStats stats, Term leaderTerm, LogIndex leaderIndex, AutopilotConfig config) =>
         Judge(status, in stats, leaderTerm, leaderIndex, config) == HealthVerdict.Healthy;
@@ -57,6 +59,7 @@ public static partial class AutopilotEngine
     /// Returns a human-readable reason for a server's health, such as "last contact 312ms over 200ms". The server is
     /// judged against the log that the inputs name. Without a configuration in the inputs, the text only says so.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string ExplainHealth(AutopilotInputs inputs, AutopilotServerState server)
     {
         ArgumentNullException.ThrowIfNull(inputs);
@@ -85,6 +88,7 @@ public static partial class AutopilotEngine
     }
 
     /// <summary>Whether a server is healthy and has been so for at least <paramref name="least"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsStable(in ServerHealth health, WallTime now, Duration least) =>
         health.Healthy && now - health.StableSince >= least;
 
@@ -93,6 +97,7 @@ public static partial class AutopilotEngine
     /// than the configured time: it could not have seen any server stable for that long, and waiting would leave a
     /// cluster without votes after an election.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Duration EffectiveStabilizationTime(AutopilotConfig config, WallTime now, WallTime firstStateTime)
     {
         ArgumentNullException.ThrowIfNull(config);

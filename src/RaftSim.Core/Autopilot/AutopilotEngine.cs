@@ -32,6 +32,7 @@ public static partial class AutopilotEngine
     /// <param name="knownServers">What membership knows.</param>
     /// <param name="raftServers">The Raft configuration.</param>
     /// <param name="leaderAddress">The address at which Raft expects the leader; none if it knows no leader.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ServerId DetermineLeader(
         IReadOnlyList<AutopilotServer> knownServers,
         IReadOnlyList<RaftServer> raftServers,
@@ -61,15 +62,18 @@ public static partial class AutopilotEngine
     /// <summary>
     /// When the first state of a run was computed: taken from the previous state, or now if this is the first.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static WallTime FirstStateTime(AutopilotState? previous, WallTime now) =>
         previous?.FirstStateTime.IsNone == false ? previous.FirstStateTime : now;
 
     /// <summary>
     /// Whether a server is asked for its stats. All servers are, even failed and unknown ones, except those that left.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAskedForStats(NodeStatus status) => status != NodeStatus.Left;
 
     /// <summary>How many servers vote.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static int VoterCount(IReadOnlyList<RaftServer> raftServers)
     {
         ArgumentNullException.ThrowIfNull(raftServers);
@@ -93,6 +97,7 @@ public static partial class AutopilotEngine
     /// servers. Among healthy servers, the one that has been healthy for longest comes first; among unhealthy ones, the
     /// one that became unhealthy last. The id decides the rest, so the order is total.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static int CompareVoters(AutopilotServerState left, AutopilotServerState right)
     {
         ArgumentNullException.ThrowIfNull(left);

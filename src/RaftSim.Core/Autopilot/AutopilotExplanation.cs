@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>Human-readable account of what autopilot knows, would do and has reported. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotExplanation
 {
     /// <summary>When the explanation was made. All its times are by the leader's clock.</summary>
@@ -28,6 +29,7 @@ public sealed record AutopilotExplanation
 }
 
 /// <summary>Explains how autopilot treats one server, and why.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerExplanation
 {
     /// <summary>The Raft id.</summary>
@@ -62,5 +64,6 @@ public sealed record ServerExplanation
 /// The server's member name at that time; empty if it was not known or the event is about the cluster.
 /// </param>
 /// <param name="Text">The event in one line; at most <see cref="Limits.AutopilotEventCharsMax"/> characters.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PastAutopilotEvent(
     WallTime Time, AutopilotEventKind Kind, ServerId Server, string Name, string Text);

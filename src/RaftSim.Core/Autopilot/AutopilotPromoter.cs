@@ -8,6 +8,7 @@ namespace RaftSim.Autopilot;
 /// zones and versions, the policy is that of the community editions. Source: Nomad's and Consul's documentation of
 /// Autopilot, and docs/AUTOPILOT.md where these are silent.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AutopilotPromoter : IPromoter
 {
     /// <inheritdoc/>

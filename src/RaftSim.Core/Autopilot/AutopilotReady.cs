@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>The work that the driver hands to its shell.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotReady
 {
     internal static AutopilotReady Nothing { get; } = new();

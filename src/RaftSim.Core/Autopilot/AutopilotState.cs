@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>How the membership layer sees a server. Source: raft-autopilot, NodeStatus.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeStatus : byte
 {
     /// <summary>No opinion.</summary>
@@ -17,6 +18,7 @@ public enum NodeStatus : byte
 }
 
 /// <summary>The kind of server, as the application or the promoter classifies it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeType : byte
 {
     /// <summary>Not specified.</summary>
@@ -39,6 +41,7 @@ public enum NodeType : byte
 }
 
 /// <summary>A server's role in Raft, as autopilot sees it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftState : byte
 {
     /// <summary>Not in the configuration.</summary>
@@ -58,6 +61,7 @@ public enum RaftState : byte
 }
 
 /// <summary>A server's suffrage, as passed to autopilot.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftSuffrage : byte
 {
     /// <summary>Votes.</summary>
@@ -71,9 +75,11 @@ public enum RaftSuffrage : byte
 }
 
 /// <summary>One server of the Raft configuration, as passed to autopilot.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RaftServer(ServerId Id, ServerAddress Address, RaftSuffrage Suffrage);
 
 /// <summary>What the membership layer knows about a server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotServer
 {
     /// <summary>The Raft id.</summary>
@@ -108,14 +114,17 @@ public sealed record AutopilotServer
 /// <param name="LastContact">Time since it heard from the leader: 0 on the leader itself, negative for never.</param>
 /// <param name="LastTerm">The term of its last log entry.</param>
 /// <param name="LastIndex">The index of its last log entry.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerStats(Duration LastContact, Term LastTerm, LogIndex LastIndex);
 
 /// <summary>A server's health.</summary>
 /// <param name="Healthy">Whether it is healthy now.</param>
 /// <param name="StableSince">When the server was first seen, or when <paramref name="Healthy"/> last changed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerHealth(bool Healthy, WallTime StableSince);
 
 /// <summary>Everything that autopilot knows about one server of the Raft configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotServerState
 {
     /// <summary>What membership knows, with the address from the Raft configuration.</summary>
@@ -135,6 +144,7 @@ public sealed record AutopilotServerState
 }
 
 /// <summary>The state of a cluster at one moment. Immutable. Source: raft-autopilot, State.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotState
 {
     /// <summary>When the first state of this run was computed.</summary>

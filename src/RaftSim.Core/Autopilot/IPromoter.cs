@@ -3,6 +3,7 @@ namespace RaftSim.Autopilot;
 /// <summary>Explains a change that a policy wants, or a server that it spares.</summary>
 /// <param name="Server">The server that this is about.</param>
 /// <param name="Text">The human-readable reason, to be used within a line.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotReason(ServerId Server, string Text)
 {
     /// <summary>The reason as a code, for programs. Default: the policy wants it.</summary>
@@ -13,6 +14,7 @@ public sealed record AutopilotReason(ServerId Server, string Text)
 /// <param name="Promotions">The servers to promote, in this order.</param>
 /// <param name="Demotions">The servers to demote, in this order.</param>
 /// <param name="Leader">The server that should lead; none for no preference.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PromoterChanges(
     IReadOnlyList<ServerId> Promotions, IReadOnlyList<ServerId> Demotions, ServerId Leader)
 {
@@ -27,6 +29,7 @@ public sealed record PromoterChanges(
 }
 
 /// <summary>The policy that decides which servers should vote.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPromoter
 {
     /// <summary>Decides what should change in the given state. Pure.</summary>

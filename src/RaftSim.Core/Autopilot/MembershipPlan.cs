@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>How the Raft configuration changes when a server joins or leaves.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipChangeKind : byte
 {
     /// <summary>Add a server with a vote, or move a voter to another address.</summary>
@@ -17,9 +18,11 @@ public enum MembershipChangeKind : byte
 /// <param name="Kind">What to do.</param>
 /// <param name="Server">The server to do it to.</param>
 /// <param name="Address">The address that the server will listen on; none for a removal.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MembershipChange(MembershipChangeKind Kind, ServerId Server, ServerAddress Address);
 
 /// <summary>The steps that add or remove a server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipPlan
 {
     /// <summary>The changes in order. Each one starts when the one before it is committed.</summary>

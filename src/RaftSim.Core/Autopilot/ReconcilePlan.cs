@@ -3,11 +3,13 @@ namespace RaftSim.Autopilot;
 /// <summary>The result of computing a state: the state, or the reason for a failure.</summary>
 /// <param name="State">The state; <see langword="null"/> after a failure.</param>
 /// <param name="Failure">The human-readable reason for the failure; empty on success.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StateOutcome(AutopilotState? State, string Failure);
 
 /// <summary>An action that a policy or a limit prevented.</summary>
 /// <param name="Server">The server that the action was meant for.</param>
 /// <param name="Reason">What was not done and why, as one human-readable line.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotRefusal(ServerId Server, string Reason)
 {
     internal AutopilotRefusal(ServerId server, EventAction action, ReasonCode why, string text)
@@ -18,6 +20,7 @@ public sealed record AutopilotRefusal(ServerId Server, string Reason)
 }
 
 /// <summary>The actions of one round, in order, and what it leaves undone.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReconcilePlan
 {
     /// <summary>Nothing to do.</summary>
@@ -43,6 +46,7 @@ public sealed record ReconcilePlan
 /// <param name="StaleVoters">With a vote, unknown to membership.</param>
 /// <param name="FailedNonVoters">Without a vote, known and not alive.</param>
 /// <param name="FailedVoters">With a vote, known and not alive.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeadServers(
     IReadOnlyList<ServerId> StaleNonVoters,
     IReadOnlyList<ServerId> StaleVoters,

@@ -1,6 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>Reads a server's role in the cluster from its tags. Source: Nomad's gossip tags.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServerTraits
 {
     /// <summary>The tag with the redundancy zone. Used while <see cref="AutopilotConfig.EnableRedundancyZones"/>.</summary>

@@ -4,6 +4,7 @@ namespace RaftSim.Autopilot;
 /// The policy of the community editions. Every non-voter that has been healthy for long enough gets a vote. No server
 /// loses its vote, and leadership stays where it is. Source: raft-autopilot, StablePromoter.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StablePromoter : IPromoter
 {
     /// <inheritdoc/>

@@ -7,6 +7,7 @@ namespace RaftSim.Autopilot;
 /// 11): numbers first, then a pre-release before its release; build metadata is ignored. Missing numbers count as 0.
 /// Text that is not a version comes before every version.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UpgradeVersion
 {
     private const int NumbersMax = 8;

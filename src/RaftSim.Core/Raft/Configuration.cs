@@ -13,6 +13,7 @@ namespace RaftSim.Raft;
 /// The index of the entry that added the server. Appends and replies carry it, so a reply from before the server was
 /// removed and added again is recognized as stale.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ConfiguredServer(
     ServerId Id, ServerAddress Address, DiskId Disk, Suffrage Suffrage, LogIndex AddedAt)
 {
@@ -32,6 +33,7 @@ public readonly record struct ConfiguredServer(
 /// <summary>A server that was removed because it was silent, and that may return.</summary>
 /// <param name="Id">The server's id.</param>
 /// <param name="Disk">The identity of its data folder.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct AbsentServer(ServerId Id, DiskId Disk)
 {
     private readonly string? _joinedAs;
@@ -53,6 +55,7 @@ public readonly record struct AbsentServer(ServerId Id, DiskId Disk)
 /// <summary>
 /// The servers of a cluster, in the order in which they were added. Immutable. Source: dissertation chapter 4.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Configuration
 {
     /// <summary>
@@ -185,5 +188,6 @@ public sealed class Configuration
 /// <summary>Converts configurations to and from the payload of log entries. The wire layer provides it.</summary>
 /// <param name="Encode">Encodes a configuration.</param>
 /// <param name="Decode">Decodes a configuration; throws <see cref="InvariantException"/> if the bytes are invalid.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigurationCodec(
     Func<Configuration, ReadOnlyMemory<byte>> Encode, Func<ReadOnlyMemory<byte>, Configuration> Decode);

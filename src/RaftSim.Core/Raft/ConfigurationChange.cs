@@ -1,6 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>The kind of change to a configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ConfigurationChangeKind : byte
 {
     /// <summary>
@@ -29,6 +30,7 @@ public enum ConfigurationChangeKind : byte
 /// <summary>A new address of a server.</summary>
 /// <param name="Server">The server that moved.</param>
 /// <param name="Address">The address on which it listens now.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerMove(ServerId Server, ServerAddress Address);
 
 /// <summary>
@@ -43,6 +45,7 @@ public readonly record struct ServerMove(ServerId Server, ServerAddress Address)
 /// <param name="Disk">
 /// For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the identity of the server's data folder.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ConfigurationChange(
     ConfigurationChangeKind Kind, ServerId Server, ServerAddress Address = default, DiskId Disk = default)
 {

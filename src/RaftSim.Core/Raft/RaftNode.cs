@@ -4,6 +4,7 @@ namespace RaftSim.Raft;
 /// The Raft state of one server. Not thread-safe, never blocks, performs no I/O. Source: Raft dissertation, chapters 3,
 /// 4 and 9.6; docs/RAFT.md lists the file for each section and the deviations from it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftNode : IConsensus
 {
     // No correct server gets near this term or index. A larger number in a message would only cause an overflow.

@@ -1,8 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftSim.Raft;
 
 /// <summary>Settings of one Raft server. All servers of a cluster should use the same timings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftOptions
 {
     /// <summary>The default of <see cref="ClockDriftPpmMax"/>: 10 percent.</summary>

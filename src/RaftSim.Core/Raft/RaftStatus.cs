@@ -1,6 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>The role of a server. Source: dissertation §3.3, figure 3.3; PreCandidate: §9.6.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftRole : byte
 {
     /// <summary>The server follows a leader, or waits for one.</summary>
@@ -18,6 +19,7 @@ public enum RaftRole : byte
 
 /// <summary>What changed since the flags were last taken. Checkers use it to look only where necessary.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftChanges
 {
     /// <summary>Nothing changed.</summary>
@@ -52,6 +54,7 @@ public enum RaftChanges
 }
 
 /// <summary>How the leader replicates to a server. Source: the flow control of etcd and of dissertation §10.2.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ProgressState : byte
 {
     /// <summary>The leader does not know up to where the logs match, so it sends one Append at a time.</summary>
@@ -74,6 +77,7 @@ public enum ProgressState : byte
 /// <param name="LastContact">
 /// When the server last replied; <see langword="null"/> if it has not replied in this term.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProgressStatus(
     ServerId Server, ProgressState State, LogIndex Match, LogIndex Next, MonoTime? LastContact);
 

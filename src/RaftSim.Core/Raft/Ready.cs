@@ -1,6 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>What the shell has to carry out. Valid until the next call to the node that returned it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Ready
 {
     /// <summary>
@@ -31,9 +32,11 @@ public readonly ref struct Ready
 /// <summary>A leader's offer of a snapshot that this server needs.</summary>
 /// <param name="From">The leader that has the snapshot.</param>
 /// <param name="Last">The last entry that the snapshot includes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotOffer(ServerId From, LogPosition Last);
 
 /// <summary>A confirmed read. Source: dissertation §6.4.</summary>
 /// <param name="Context">The number that the caller gave the read.</param>
 /// <param name="Index">The index up to which entries must be applied before the read is carried out.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadReady(ulong Context, LogIndex Index);

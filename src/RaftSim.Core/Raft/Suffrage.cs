@@ -3,6 +3,7 @@ namespace RaftSim.Raft;
 /// <summary>
 /// Whether a server counts in elections and commits. The numbers are stored and sent. Source: dissertation §4.2.1.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Suffrage : byte
 {
     /// <summary>The server votes and counts towards commits.</summary>

@@ -7,6 +7,7 @@ namespace RaftSim.Server;
 /// Reads what the receiving server knows about itself and the other servers, with or without a leader. Answer:
 /// <see cref="AgentReply"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetAgentRequest : ServerRequest
 {
     /// <inheritdoc/>
@@ -21,6 +22,7 @@ public sealed record GetAgentRequest : ServerRequest
 /// <param name="Members">
 /// All servers that it or a leader has heard from, or that are in the configuration, including itself, ordered by id.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Members) : ServerReply
 {
     /// <summary>The address of the leader; none if not known.</summary>
@@ -38,6 +40,7 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 /// <param name="Node">The member name <c>node.region</c>, or <c>(unknown)</c>.</param>
 /// <param name="Address">The Raft address.</param>
 /// <param name="Status">Failed: silent, and in the configuration. Left: silent, and not in the configuration.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AgentMember(ServerId Id, string Node, ServerAddress Address, NodeStatus Status)
 {
     /// <summary>Its region.</summary>

@@ -11,6 +11,7 @@ namespace RaftSim.Server;
 /// <param name="members">The servers heard from.</param>
 /// <param name="detector">Decides which of them are alive.</param>
 /// <param name="names">Their member names.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AutopilotView(ServerOptions options, MemberTable members, FailureDetector detector, NodeNames names)
 {
     /// <summary>

@@ -5,6 +5,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// Snapshots for an <see cref="IStateMachine"/> whose state is small enough to be copied into one array between two commands.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ByteSnapshot
 {
     /// <summary>For <see cref="IStateMachine.Capture"/>: the whole state, which must not change any more.</summary>

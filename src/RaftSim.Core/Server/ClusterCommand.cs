@@ -5,6 +5,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// A command in the log: what it does, which request it comes from, and the leader's clock when it was proposed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ClusterCommand
 {
     /// <summary>
@@ -27,6 +28,7 @@ public abstract record ClusterCommand
 
 /// <summary>A command of the user's state machine.</summary>
 /// <param name="Payload">The command.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UserCommand(ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
 /// <summary>Opens, keeps or closes a client session, or applies a command within one.</summary>
@@ -34,15 +36,18 @@ public sealed record UserCommand(ReadOnlyMemory<byte> Payload) : ClusterCommand;
 /// <param name="Payload">
 /// The command of the user's state machine; empty if the session is only opened, kept or closed.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionCommand(SessionUse Use, ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
 /// <summary>Writes the first autopilot configuration; does nothing if one exists.</summary>
 /// <param name="Config">The settings.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record InitializeAutopilotCommand(AutopilotConfig Config) : ClusterCommand;
 
 /// <summary>Replaces the autopilot configuration.</summary>
 /// <param name="Config">The settings.</param>
 /// <param name="Cas">Apply only if a configuration exists and has this ModifyIndex; <see langword="null"/>: always.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SetAutopilotCommand(AutopilotConfig Config, ulong? Cas) : ClusterCommand;
 
 /// <summary>One step of replacing the replicated state with a saved one.</summary>
@@ -51,8 +56,10 @@ public sealed record SetAutopilotCommand(AutopilotConfig Config, ulong? Cas) : C
 /// For a beginning: the <see cref="IStateMachine.SnapshotName"/> of the saved state. For a write: a part of that state.
 /// Otherwise empty.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreCommand(RestoreStep Step, ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
 /// <summary>Writes or deletes records of the cluster, all or none.</summary>
 /// <param name="Writes">The writes; each name occurs only once.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteRecordsCommand(IReadOnlyList<RecordWrite> Writes) : ClusterCommand;

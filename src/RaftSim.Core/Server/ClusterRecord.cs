@@ -8,6 +8,7 @@ namespace RaftSim.Server;
 /// <param name="Value">Its value.</param>
 /// <param name="CreateIndex">The index of the entry that first wrote it.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterRecord(
     string Name, ReadOnlyMemory<byte> Value, LogIndex CreateIndex, LogIndex ModifyIndex)
 {
@@ -20,6 +21,7 @@ public sealed record ClusterRecord(
 /// <summary>Writes or deletes one record.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Value">The new value; <see langword="null"/> deletes the record.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecordWrite(string Name, ReadOnlyMemory<byte>? Value)
 {
     /// <summary>

@@ -6,6 +6,7 @@ namespace RaftSim.Server;
 /// The built-in replicated state: the autopilot configuration, records and the cluster time. Every server applies the same
 /// commands in the same order, inside its loop. Source: Nomad's autopilot configuration record and its check-and-set rule.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterState
 {
     /// <summary>The autopilot settings; <see langword="null"/> before a leader has written the first ones.</summary>

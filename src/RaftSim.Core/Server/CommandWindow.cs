@@ -6,6 +6,7 @@ namespace RaftSim.Server;
 /// Recognizes copies of forwarded writes that this server has already accepted as the leader of a term, because a transport
 /// may repeat a message. A request names the term that it is meant for, so only the last term led has to be remembered.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandWindow
 {
     /// <summary>

@@ -10,6 +10,7 @@ namespace RaftSim.Server;
 /// </summary>
 /// <param name="members">The servers heard from, and when.</param>
 /// <param name="timeout">The longest silence of a live server.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FailureDetector(MemberTable members, Duration timeout)
 {
     private const int PauseTimeouts = 20;

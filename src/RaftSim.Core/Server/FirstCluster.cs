@@ -9,6 +9,7 @@ namespace RaftSim.Server;
 /// met the same identities. So a cluster can form only once: a server that is wiped later meets others that are not
 /// empty. See docs/decisions/0002-forming-a-cluster.md.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FirstCluster
 {
     private readonly SortedDictionary<ServerAddress, Met> _met = [];

@@ -11,11 +11,12 @@ public readonly record struct AppliedEntry(
     LogIndex Index,
     Term Term,
     WallTime Time,
-    CommandId Command,
+    [property: EditorBrowsable(EditorBrowsableState.Never)] CommandId Command,
     ReadOnlyMemory<byte> Payload,
-    SessionUse? Session = null)
+    [property: EditorBrowsable(EditorBrowsableState.Never)] SessionUse? Session = null)
 {
     /// <summary>The step of a restore; <see langword="null"/> for all other commands.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public RestoreStep? Restore { get; init; }
 }
 
@@ -24,6 +25,7 @@ public readonly record struct AppliedEntry(
 /// <see cref="StateMachineRunner"/>. It reports the results in order, with <see cref="ServerInput.Applied"/>, and never
 /// from within the call that submits the commands.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IApplyStage
 {
     /// <summary>
@@ -48,6 +50,7 @@ public interface IApplyStage
 }
 
 /// <summary>The steps of taking and restoring a snapshot of the user's state machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotOpKind : byte
 {
     /// <summary>Captures the current state.</summary>
@@ -88,6 +91,7 @@ public enum SnapshotOpKind : byte
 /// <param name="Kind">What to do.</param>
 /// <param name="Through">For Capture and CommitRestore: the last entry that the state includes.</param>
 /// <param name="Buffer">For Read: the buffer to fill. For Restore: the bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotOp(
     ulong Number, SnapshotOpKind Kind, LogIndex Through = default, Memory<byte> Buffer = default)
 {
@@ -116,6 +120,7 @@ public readonly record struct SnapshotOp(
 /// For Read: the number of bytes read. For Capture: -1 if the state machine does not support snapshots.
 /// </param>
 /// <param name="Error">The human-readable reason for a failure; empty on success.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, string Error = "")
 {
     /// <summary>For CaptureCopy: the <see cref="IStateMachine.SnapshotName"/>.</summary>

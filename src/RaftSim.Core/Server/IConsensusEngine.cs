@@ -3,6 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>Creates the consensus of one server, in place of the built-in <see cref="RaftNode"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IConsensusEngine
 {
     /// <summary>

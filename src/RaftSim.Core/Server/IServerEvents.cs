@@ -3,6 +3,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// Receives a server's answers and events. It is called from within <see cref="ServerNode.Handle"/> and must not call back.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IServerEvents
 {
     /// <summary>Delivers the one answer to a request.</summary>

@@ -3,6 +3,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// Messages in different lanes never wait for each other, because each lane has its own queue and connection.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Lane : byte
 {
     /// <summary>Small and urgent messages: votes, heartbeats and their replies.</summary>

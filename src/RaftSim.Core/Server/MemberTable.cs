@@ -6,6 +6,7 @@ namespace RaftSim.Server;
 /// A server as it was heard from. Each data folder makes a member of its own, so a wiped server becomes another member.
 /// So does each address, so a copy of a data folder is another member than the original.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Member
 {
     internal Member(ServerId id, DiskId disk, ServerAddress address, MonoTime now)
@@ -55,6 +56,7 @@ public sealed class Member
 /// Records which servers were heard from, and when, so that silence can be treated as failure. A gossip protocol can
 /// replace this table, because autopilot sees only <see cref="AutopilotServer"/> records.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemberTable
 {
     // Twice the size of the largest configuration, which is enough for every server and its former self.

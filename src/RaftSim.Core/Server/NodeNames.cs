@@ -5,6 +5,7 @@ namespace RaftSim.Server;
 /// <summary>The member names of servers, <c>node.region</c>, as autopilot and the API show them.</summary>
 /// <param name="options">The settings of this server: its own name and the listed ones.</param>
 /// <param name="members">The servers heard from.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeNames(ServerOptions options, MemberTable members)
 {
     /// <summary>This server's own name.</summary>

@@ -28,6 +28,7 @@ internal sealed class ReplicatedSource(ReadOnlyMemory<byte> prefix, ISnapshotSou
 /// Restores the whole replicated state from a snapshot, in pieces of any size. <see cref="Write"/> and
 /// <see cref="Commit"/> throw <see cref="InvariantException"/> if the content is damaged or truncated.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedRestore : ISnapshotSink
 {
     private readonly ClusterState _cluster;

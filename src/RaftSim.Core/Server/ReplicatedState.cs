@@ -4,6 +4,7 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>The effect of a committed command.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandEffect : byte
 {
     /// <summary>Nothing yet: the entry is for the state machine or its client sessions.</summary>
@@ -34,6 +35,7 @@ public enum CommandEffect : byte
 /// <see cref="StateMachineRunner"/> applies now or later. <see cref="Capture"/> and <see cref="BeginRestore"/> write
 /// and read a snapshot of everything as one stream of bytes, which is the same for all engines. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedState
 {
     /// <summary>The autopilot settings and the cluster time.</summary>

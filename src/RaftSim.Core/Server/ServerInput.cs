@@ -4,6 +4,7 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>The kinds of input.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ServerInputKind : byte
 {
     /// <summary>Not an input.</summary>
@@ -35,6 +36,7 @@ public enum ServerInputKind : byte
 }
 
 /// <summary>The outcome of an entry for the state machine or its client sessions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ApplyOutcome : byte
 {
     /// <summary>The entry was applied.</summary>
@@ -61,6 +63,7 @@ public enum ApplyOutcome : byte
 /// <param name="Result">The answer of the user's state machine; empty if it was never asked.</param>
 /// <param name="Outcome">Whether the entry was applied, and if not, why.</param>
 /// <param name="RepeatOf">For a repeated command: the index of the entry that was applied.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ApplyResult(
     LogIndex Index,
     ReadOnlyMemory<byte> Result,
@@ -70,9 +73,11 @@ public readonly record struct ApplyResult(
 /// <summary>The result of a query to the user's state machine.</summary>
 /// <param name="Result">The answer; <see langword="null"/> after a failure.</param>
 /// <param name="Error">The human-readable reason for the failure; empty on success.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record QueryResult(ReadOnlyMemory<byte>? Result, string Error);
 
 /// <summary>One thing that has happened to a server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ServerInput
 {
     private readonly Envelope _envelope;

@@ -37,6 +37,7 @@ public enum ServerMessageKind : byte
 }
 
 /// <summary>One message between servers. It holds a Raft message by value, and the rarer kinds by reference.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerMessage
 {
     private readonly RaftMessage _raft;
@@ -91,12 +92,14 @@ public sealed record ServerMessage
 /// <param name="Address">The listed address.</param>
 /// <param name="Id">The server that answers there.</param>
 /// <param name="Disk">The identity of its data folder.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PeerIdentity(ServerAddress Address, ServerId Id, DiskId Disk);
 
 /// <summary>
 /// What a server announces about itself, to form a first cluster or to be admitted to one. The envelope contains its
 /// ids and address.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Announcement
 {
     /// <summary>The server's name, without region.</summary>
@@ -175,6 +178,7 @@ public sealed record Announcement
 /// <summary>
 /// What a server wants when it announces itself. The numbers are sent, so they must never change; new ones may be added.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JoinIntent : byte
 {
     /// <summary>Its release does not support joins by request.</summary>
@@ -192,6 +196,7 @@ public enum JoinIntent : byte
 
 /// <summary>The leader's autopilot asks a server for its stats.</summary>
 /// <param name="Round">The leader's number for this round; the answer contains it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StatsRequest(ulong Round)
 {
     /// <summary>News about the other servers. Leaders of older versions send none.</summary>
@@ -201,6 +206,7 @@ public sealed record StatsRequest(ulong Round)
 /// <summary>A server's stats.</summary>
 /// <param name="Round">The round of the request.</param>
 /// <param name="Stats">The stats.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StatsReply(ulong Round, ServerStats Stats)
 {
     /// <summary>Whether its disk is full. Servers of older versions do not report it.</summary>
@@ -215,6 +221,7 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
 /// </summary>
 /// <param name="Command">Identifies the request: its origin, the origin's incarnation, and a number.</param>
 /// <param name="Request">The request.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardedRequest(CommandId Command, ServerRequest Request)
 {
     /// <summary>
@@ -227,6 +234,7 @@ public sealed record ForwardedRequest(CommandId Command, ServerRequest Request)
 /// <summary>The answer to a forwarded request.</summary>
 /// <param name="Command">The identity of the request.</param>
 /// <param name="Reply">The answer.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardedReply(CommandId Command, ServerReply Reply)
 {
     /// <summary>
@@ -239,6 +247,7 @@ public sealed record ForwardedReply(CommandId Command, ServerReply Reply)
 /// <param name="Id">The snapshot; none while only its last entry is known.</param>
 /// <param name="Last">The last entry that it includes.</param>
 /// <param name="Chunk">The number of the chunk, from 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotRequest(SnapshotId Id, LogPosition Last, ulong Chunk);
 
 /// <summary>A chunk of a snapshot.</summary>
@@ -248,4 +257,5 @@ public sealed record SnapshotRequest(SnapshotId Id, LogPosition Last, ulong Chun
 /// The chunk as it is stored, including its header; empty if the sender does not have that snapshot, or no longer.
 /// </param>
 /// <param name="Chunks">How many chunks the snapshot has.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotChunk(StoredSnapshot Snapshot, ulong Number, ReadOnlyMemory<byte> Bytes, ulong Chunks);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Storage;
@@ -15,6 +14,7 @@ namespace RaftSim.Server;
 public readonly record struct ListedPeer(string Name, ServerAddress Address);
 
 /// <summary>The settings of one server.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerOptions
 {
     /// <summary>Its name, without region: letters, digits, <c>-</c>, <c>_</c> and <c>.</c>. Required.</summary>

@@ -23,6 +23,7 @@ public sealed record QueryReply(LogIndex Index, ReadOnlyMemory<byte> Result) : S
 
 /// <summary>A client session was opened.</summary>
 /// <param name="Session">The name of the session: the index of the entry that opened it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionReply(LogIndex Session) : ServerReply;
 
 /// <summary>Leadership has moved.</summary>
@@ -53,6 +54,7 @@ public sealed record DoneReply : ServerReply;
 /// <param name="IsLeader">Whether the answering server considers it the leader.</param>
 /// <param name="Suffrage">Whether it votes.</param>
 /// <param name="RaftProtocol">The protocol version as text, or <c>unknown</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftConfigurationServer(
     ServerId Id, string Node, ServerAddress Address, bool IsLeader, Suffrage Suffrage, string RaftProtocol);
 
@@ -86,6 +88,7 @@ public sealed record AutopilotHealthReply(AutopilotState? State) : ServerReply;
 
 /// <summary>The explanation of the leader's autopilot.</summary>
 /// <param name="Explanation">The explanation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotExplanationReply(AutopilotExplanation Explanation) : ServerReply;
 
 /// <summary>Why a request has no result. The numbers are sent, so they must never change; new ones may be added.</summary>
@@ -136,6 +139,7 @@ public sealed record ErrorReply(ServerErrorKind Kind, string Text, bool Forwarde
 /// <param name="Records">
 /// The requested records, in the order of their names; <see langword="null"/> if the caller has them already.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecordsReply(LogIndex Index, IReadOnlyList<ClusterRecord>? Records) : ServerReply
 {
     /// <summary>
@@ -151,4 +155,5 @@ public sealed record RecordsReply(LogIndex Index, IReadOnlyList<ClusterRecord>? 
 /// than <see cref="Limits.RecordBytesMax"/>.
 /// </param>
 /// <param name="Index">The index of the entry.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteRecordsReply(bool Applied, LogIndex Index) : ServerReply;

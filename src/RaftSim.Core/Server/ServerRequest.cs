@@ -10,6 +10,7 @@ namespace RaftSim.Server;
 /// <param name="Origin">The server that received the request from its caller.</param>
 /// <param name="Incarnation">A random number chosen when that server started.</param>
 /// <param name="Sequence">1, 2, 3, … within the incarnation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CommandId(ServerId Origin, ulong Incarnation, ulong Sequence)
 {
     /// <summary>
@@ -41,9 +42,11 @@ public abstract record ServerRequest
     /// The activity that the request belongs to, as <c>traceparent</c> of W3C Trace Context; <see langword="null"/> for
     /// none. It is sent with the request and has no effect on it.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public string? TraceParent { get; init; }
 
     /// <summary>Returns why every server refuses the request because of its size; <see langword="null"/> if none does.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public string? SizeProblem() => this switch
     {
         ProposeRequest propose => Limits.SizeProblem("command", propose.Payload.Length),
@@ -77,6 +80,7 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
 /// How long the session may be unused, by cluster time, before it expires: <see cref="LifetimeMin"/> to
 /// <see cref="LifetimeMax"/>.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OpenSessionRequest(Duration Lifetime) : ServerRequest
 {
     /// <summary>The shortest lifetime: a second.</summary>
@@ -95,6 +99,7 @@ public sealed record OpenSessionRequest(Duration Lifetime) : ServerRequest
 /// <summary>Keeps a client session open. Answer: <see cref="DoneReply"/>.</summary>
 /// <param name="Session">The session.</param>
 /// <param name="OldestOpen">Answers to lower numbers are forgotten, as with a command; 0 changes nothing.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeepSessionRequest(LogIndex Session, ulong OldestOpen = 0) : ServerRequest
 {
     /// <inheritdoc/>
@@ -106,6 +111,7 @@ public sealed record KeepSessionRequest(LogIndex Session, ulong OldestOpen = 0) 
 
 /// <summary>Ends a client session, if it is open. Answer: <see cref="DoneReply"/>.</summary>
 /// <param name="Session">The session.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CloseSessionRequest(LogIndex Session) : ServerRequest
 {
     /// <inheritdoc/>
@@ -171,6 +177,7 @@ public sealed record GetAutopilotHealthRequest : ServerRequest
 /// <summary>
 /// Asks the leader's autopilot to explain the current situation. Answer: <see cref="AutopilotExplanationReply"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetAutopilotExplanationRequest : ServerRequest
 {
     /// <inheritdoc/>
@@ -247,6 +254,7 @@ public sealed record RestoreSnapshotRequest(RestoreStep Step, ReadOnlyMemory<byt
 /// <summary>Reads records of the cluster. Answer: <see cref="RecordsReply"/>.</summary>
 /// <param name="Prefix">The beginning of the records' names.</param>
 /// <param name="Stale">Whether to answer locally, even without a leader.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : ServerRequest
 {
     /// <summary>
@@ -270,6 +278,7 @@ public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : Serv
 
 /// <summary>Writes or deletes records of the cluster, all or none. Answer: <see cref="WriteRecordsReply"/>.</summary>
 /// <param name="Writes">The writes; each name occurs only once. At most <see cref="Limits.CommandBytesMax"/> bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteRecordsRequest(IReadOnlyList<RecordWrite> Writes) : ServerRequest
 {
     /// <inheritdoc/>

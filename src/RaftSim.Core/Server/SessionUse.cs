@@ -4,6 +4,7 @@ namespace RaftSim.Server;
 /// What a command in the log does with a client session. The numbers are stored, so they must never change; new ones
 /// may be added.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionVerb : byte
 {
     /// <summary>Opens a session, which is named by the index of this entry.</summary>
@@ -26,6 +27,7 @@ public enum SessionVerb : byte
 /// The oldest number that still waits for its answer: 1 to <paramref name="Number"/>, and less than
 /// <see cref="Limits.SessionWindow"/> below it. Older answers are forgotten. Never decreases within a session.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulong OldestOpen);
 
 /// <summary>How an entry in the log uses a client session.</summary>
@@ -38,6 +40,7 @@ public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulon
 /// How long the cluster had been led when this was proposed, by its leaders' clocks. When applied, it never decreases
 /// from entry to entry.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionUse(SessionVerb Verb, SessionNumber Target, Duration Lifetime, Duration ClusterTime)
 {
     /// <summary>

@@ -9,6 +9,7 @@ namespace RaftSim.Server;
 /// <param name="CreateIndex">The index of the entry that first wrote them; 0 for none.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote them; 0 for none.</param>
 /// <param name="ClusterTime">How long the cluster had been led, by its leaders' clocks.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotManifest(
     LogIndex ConfigurationIndex,
     ReadOnlyMemory<byte> Configuration,

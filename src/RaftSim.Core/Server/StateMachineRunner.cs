@@ -16,6 +16,7 @@ namespace RaftSim.Server;
 /// Selects exceptions that the state machine uses to signal to the caller. They are passed on unchanged.
 /// <see langword="null"/> for none.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, bool>? isSignal = null)
 {
     private readonly ArrayBufferWriter<byte> _answer = new();

@@ -2,6 +2,7 @@ namespace RaftSim.Storage;
 
 /// <summary>A file in the data folder, identified by its name without a path.</summary>
 /// <param name="Name">The name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct FileId(string Name) : IComparable<FileId>
 {
     /// <summary>Compares the names by ordinal order.</summary>

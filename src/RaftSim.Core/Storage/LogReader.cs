@@ -4,6 +4,7 @@ namespace RaftSim.Storage;
 /// <param name="Segments">The number of segments read so far.</param>
 /// <param name="Of">The total number of segments.</param>
 /// <param name="Bytes">The number of bytes read so far.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogProgress(int Segments, int Of, long Bytes);
 
 /// <summary>

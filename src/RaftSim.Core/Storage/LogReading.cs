@@ -12,6 +12,7 @@ namespace RaftSim.Storage;
 /// write that was never acknowledged.
 /// </param>
 /// <param name="RestRule">What is wrong with that data at <paramref name="End"/>; empty if it starts with zeros.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogSegment(
     FileId File,
     long Bytes,
@@ -28,10 +29,12 @@ public sealed record LogSegment(
 /// <param name="Chunks">The number of chunks.</param>
 /// <param name="Bytes">The length of the content.</param>
 /// <param name="Manifest">The encoded part that belongs to the server itself.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotReading(
     FileId File, StoredSnapshot Snapshot, ulong Chunks, long Bytes, ReadOnlyMemory<byte> Manifest);
 
 /// <summary>A log, as the reader found it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogReading
 {
     private readonly LogPlaces _places;

@@ -4,6 +4,7 @@ namespace RaftSim.Storage;
 /// A disk in memory, for tests and for servers that keep nothing when the process ends. It carries out operations as
 /// soon as they are submitted; the owner fetches the completions with <see cref="TryTakeCompletion"/>. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemoryDisk : IDisk
 {
     private readonly SortedDictionary<FileId, Content> _files = [];

@@ -4,6 +4,7 @@ namespace RaftSim.Storage;
 /// <param name="File">The damaged file.</param>
 /// <param name="Offset">The offset of the damage in the file.</param>
 /// <param name="Rule">The rule that is broken there.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 {
     /// <summary>Returns file, offset and rule in one line.</summary>

@@ -10,6 +10,7 @@ namespace RaftSim.Storage;
 internal readonly record struct SnapshotHeader(ServerId Server, DiskId Disk, StoredSnapshot Snapshot);
 
 /// <summary>The binary format of a snapshot file: a head, then chunks. Little-endian. See docs/STORAGE.md.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotFormat
 {
     /// <summary>The size of the head of each chunk, in bytes.</summary>

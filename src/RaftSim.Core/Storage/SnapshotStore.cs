@@ -1,6 +1,7 @@
 namespace RaftSim.Storage;
 
 /// <summary>The kinds of event that a snapshot store raises.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotStoreEventKind : byte
 {
     /// <summary>The folder was read, so <see cref="SnapshotStore.Current"/> is known.</summary>
@@ -33,6 +34,7 @@ public enum SnapshotStoreEventKind : byte
 /// <param name="Chunk">For read chunks: the whole chunk, including its head.</param>
 /// <param name="IsLast">For read chunks: whether this is the last one.</param>
 /// <param name="Text">For damaged chunks and failures: the reason.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotStoreEvent(
     SnapshotStoreEventKind Kind, ulong Tag = 0, ReadOnlyMemory<byte> Chunk = default, bool IsLast = false, string Text = "");
 
@@ -41,6 +43,7 @@ public readonly record struct SnapshotStoreEvent(
 /// before the next one is written, so that the log, which shares the disk, never waits long. Not thread-safe. Format
 /// and rules: docs/STORAGE.md. Source: dissertation §5.1, crash-safe replacement by rename.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotStore
 {
     /// <summary>

@@ -1,6 +1,7 @@
 namespace RaftSim.Storage;
 
 /// <summary>Settings of the write-ahead log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteAheadLogOptions
 {
     /// <summary>The size of a segment file in bytes. 4 KiB to 1 GiB; default 64 MiB.</summary>
@@ -23,6 +24,7 @@ public sealed record WriteAheadLogOptions
 }
 
 /// <summary>The kinds of event that a write-ahead log raises.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WriteAheadLogEventKind : byte
 {
     /// <summary>The log was read or created, so the identity and the recovered state are known.</summary>
@@ -51,6 +53,7 @@ public enum WriteAheadLogEventKind : byte
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Sequence">For durable batches: the sequence number of the last one.</param>
 /// <param name="Text">For failures: the reason.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ulong Sequence = 0, string Text = "");
 
 /// <summary>
@@ -61,6 +64,7 @@ public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ul
 /// This file handles batches and events, .Writing.cs writes to the disk, .Recovery.cs reads the log back, and .Space.cs
 /// handles a full disk.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class WriteAheadLog
 {
     private const long SegmentBytesMin = 4L << 10;

@@ -16,6 +16,7 @@ public static class WireCodec
     public const byte Version = 1;
 
     /// <summary>Encodes and decodes the configurations in log entries.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ConfigurationCodec Configurations { get; } = new(ConfigurationWire.Encode, ConfigurationWire.Decode);
 
     /// <summary>
@@ -65,12 +66,14 @@ public static class WireCodec
         new WireDecoder(remember: false).TryDecode(bytes, out envelope, out error);
 
     /// <summary>Encodes a command for the log; throws <see cref="ArgumentException"/> if it is too large.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ReadOnlyMemory<byte> EncodeCommand(ClusterCommand command) => CommandWire.Encode(command);
 
     /// <summary>
     /// Decodes a command from the log; throws <see cref="InvariantException"/> if the bytes are invalid. The payload of
     /// a user command is a slice of <paramref name="payload"/>.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterCommand DecodeCommand(ReadOnlyMemory<byte> payload) =>
         new WireDecoder(remember: false).DecodeCommand(payload);
 

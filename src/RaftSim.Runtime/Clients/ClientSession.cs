@@ -145,6 +145,7 @@ public sealed class ClientSession : IAsyncDisposable
     /// Keeps the session from expiring for another lifetime. The answer is a <see cref="DoneReply"/> or an
     /// <see cref="ErrorReply"/>.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ServerReply> KeepAsync(CancellationToken cancellationToken = default) => AskAsync(
         () => new KeepSessionRequest(Id, _numbers.OldestOpen), _options.Time.GetTimestamp(), cancellationToken);
 

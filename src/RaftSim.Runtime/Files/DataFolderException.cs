@@ -3,6 +3,7 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// A data folder cannot be used: another server has it open, it cannot be created, or it cannot be written to.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DataFolderException : Exception
 {
     /// <summary>Creates an exception that names the folder and the reason.</summary>

@@ -98,11 +98,25 @@ public static class RaftServerExtensions
     /// </code>
     /// </example>
     /// </summary>
-    public static IServiceCollection AddRaftServer(this IServiceCollection services, Action<RaftServerOptions> configure)
+    public static IServiceCollection AddRaftServer(this IServiceCollection services, Action<RaftServerOptions> configure) =>
+        services.AddRaftServer(configure, exitOnUncaughtFailure: true);
+
+    /// <summary>Adds one server, and lets the program decline the handler for uncaught exceptions.</summary>
+    /// <param name="services">The program's services.</param>
+    /// <param name="configure">Sets the server's settings.</param>
+    /// <param name="exitOnUncaughtFailure">Whether to add a handler to <see cref="AppDomain.UnhandledException"/>. It ends
+    /// the process with one line and exit code 1 when the program does not catch the failure of a server. The handler
+    /// belongs to the whole process, so it exists as soon as one call has asked for it.</param>
+    public static IServiceCollection AddRaftServer(
+        this IServiceCollection services, Action<RaftServerOptions> configure, bool exitOnUncaughtFailure)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(configure);
-        UncaughtFailure.EndWithOneLine();
+        if (exitOnUncaughtFailure)
+        {
+            UncaughtFailure.EndWithOneLine();
+        }
+
         services.AddOptions<RaftServerOptions>().Configure(configure).ValidateOnStart();
         services.AddSingleton<IValidateOptions<RaftServerOptions>, RaftServerOptionsValidator>();
         services.AddSingleton(provider => new ServerHost(
@@ -145,12 +159,28 @@ public static class RaftServerExtensions
     /// <param name="configure">Changes the settings after they are bound; <see langword="null"/> for no
     /// changes.</param>
     public static IServiceCollection AddRaftServer(
-        this IServiceCollection services, IConfiguration section, Action<RaftServerOptions>? configure = null)
+        this IServiceCollection services, IConfiguration section, Action<RaftServerOptions>? configure = null) =>
+        services.AddRaftServer(section, configure, exitOnUncaughtFailure: true);
+
+    /// <summary>
+    /// Adds one server with its settings from a configuration section, and lets the program decline the handler for
+    /// uncaught exceptions.
+    /// </summary>
+    /// <param name="services">The program's services.</param>
+    /// <param name="section">The section that holds this server's settings and nothing else.</param>
+    /// <param name="configure">Changes the settings after they are bound; <see langword="null"/> for no changes.</param>
+    /// <param name="exitOnUncaughtFailure">As in
+    /// <see cref="AddRaftServer(IServiceCollection, Action{RaftServerOptions}, bool)"/>.</param>
+    public static IServiceCollection AddRaftServer(
+        this IServiceCollection services, IConfiguration section, Action<RaftServerOptions>? configure,
+        bool exitOnUncaughtFailure)
     {
         ArgumentNullException.ThrowIfNull(section);
         ArgumentNullException.ThrowIfNull(services);
         services.AddSingleton(new BoundSection(section));
-        return services.AddRaftServer(options =>
+        return services.AddRaftServer(Bind, exitOnUncaughtFailure);
+
+        void Bind(RaftServerOptions options)
         {
             if (ConfigurationBinding.Bind(section, options) is { Count: > 0 } problems)
             {
@@ -158,6 +188,6 @@ public static class RaftServerExtensions
             }
 
             configure?.Invoke(options);
-        });
+        }
     }
 }

@@ -3,6 +3,7 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// A transport cannot listen at its address. The message is one human-readable line that names the address.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransportStartException : Exception
 {
     /// <summary>Creates an exception with the address and the reason.</summary>

@@ -1,6 +1,7 @@
 namespace RaftSim.Runtime;
 
 /// <summary>The state into which a server of a <see cref="LocalCluster"/> was put.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LocalServerState
 {
     /// <summary>It was stopped or killed, has failed, or was never started.</summary>

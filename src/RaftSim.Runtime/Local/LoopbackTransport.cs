@@ -49,6 +49,7 @@ public sealed class LoopbackHub
 }
 
 /// <summary>The connection of one server to a <see cref="LoopbackHub"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
 {
     private readonly LoopbackHub _hub;

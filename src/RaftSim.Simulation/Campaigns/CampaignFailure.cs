@@ -6,4 +6,5 @@ namespace RaftSim.Simulation.Campaigns;
 /// <param name="Time">The time since the start of the world.</param>
 /// <param name="Explanation">What happened.</param>
 /// <param name="ReplayCommand">How to repeat the run.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CampaignFailure(ulong Seed, string Checker, Duration Time, string Explanation, string ReplayCommand);

@@ -8,6 +8,7 @@ namespace RaftSim.Simulation.Campaigns;
 /// The results of a part of a campaign, with its seeds and the settings of its worlds. Parts from several machines can
 /// be joined; the result is the same as if one machine had run all seeds. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CampaignRecord
 {
     /// <summary>The version of the program that ran the seeds.</summary>

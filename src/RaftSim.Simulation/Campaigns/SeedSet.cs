@@ -3,6 +3,7 @@ using System.Globalization;
 namespace RaftSim.Simulation.Campaigns;
 
 /// <summary>A set of seeds. It stores ranges, so a million consecutive seeds take one entry.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeedSet
 {
     // In ascending order. Adjacent ranges are merged.

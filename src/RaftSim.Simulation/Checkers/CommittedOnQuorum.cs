@@ -7,6 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// §3.6.2). A disk counts with what was known to be durable on it, even while its server is down or after the disk was
 /// wiped: the promise was kept when it was given.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedOnQuorum : IChecker
 {
     private readonly Lookup<DiskId, Replica> _replicas = new();

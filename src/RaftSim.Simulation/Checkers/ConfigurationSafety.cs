@@ -9,6 +9,7 @@ namespace RaftSim.Simulation.Checkers;
 /// §4.1 and the amendment of 2015).
 /// </summary>
 /// <param name="decode">Reads a configuration from an entry.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration> decode) : IChecker
 {
     // The configurations in the log of each server, with their indexes.

@@ -6,6 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Checks that a command, identified by its <see cref="CommandId"/>, is applied at one index at most, even if it was
 /// sent repeatedly.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ExactlyOnce : IChecker
 {
     private readonly Lookup<CommandId, LogIndex> _indexes = new();

@@ -10,6 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <see langword="null"/> if the history is linearizable. If the search was given up, this is the furthest attempt so
 /// far.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HistoryVerdict(bool IsDecided, int? Stuck)
 {
     /// <summary>Whether an order was found that makes the history linearizable.</summary>

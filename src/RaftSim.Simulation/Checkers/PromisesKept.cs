@@ -9,6 +9,7 @@ namespace RaftSim.Simulation.Checkers;
 /// compares the messages that a server sent with its state after each start. So it finds the problem without a second
 /// crash or another candidate.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PromisesKept : IChecker
 {
     private readonly PerServer<Promise> _promises = new(_ => new Promise());

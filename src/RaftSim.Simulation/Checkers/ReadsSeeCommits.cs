@@ -8,6 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// still leads). This is stricter than what callers can observe, so it finds reads from a deposed leader even if there
 /// were no writes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadsSeeCommits(CommitHistory history) : IChecker
 {
     private readonly Lookup<ServerRequest, LogIndex> _committed = new(ReferenceEqualityComparer.Instance);

@@ -18,6 +18,7 @@ namespace RaftSim.Simulation.Checkers;
 /// that its commits are on a majority (committed-on-quorum), and that committed entries never change
 /// (committed-never-changes).
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Refinement : IChecker
 {
     private readonly PerServer<ModelServer> _servers = new(number => new ModelServer(number));

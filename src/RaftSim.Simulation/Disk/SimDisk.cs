@@ -12,6 +12,7 @@ namespace RaftSim.Simulation;
 /// <see cref="TryComplete"/> with that number <c>delay</c> later, and hand the result to the server. For numbers from
 /// before a crash it returns <see langword="false"/>, so events in the queue need not be removed.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimDisk : IDisk
 {
     private SimDiskOptions _options;

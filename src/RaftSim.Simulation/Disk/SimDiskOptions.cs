@@ -1,6 +1,7 @@
 namespace RaftSim.Simulation;
 
 /// <summary>How a simulated disk behaves. Chances are given per million operations of the affected kind.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimDiskOptions
 {
     /// <summary>The shortest time of an operation that syncs nothing. Default 5 µs.</summary>
@@ -65,6 +66,7 @@ public sealed record SimDiskOptions
 }
 
 /// <summary>What a crash does to unsynced writes and unsynced changes of names.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimDiskCrash : byte
 {
     /// <summary>The seed chooses one of the next four.</summary>

@@ -3,6 +3,7 @@ namespace RaftSim.Simulation;
 /// <summary>
 /// How a network treats messages. Chances are given per 1000 messages, from 0 to 1000; all of them are 0 by default.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LinkOptions
 {
     /// <summary>

@@ -100,6 +100,7 @@ public sealed record SimScenario
     /// </param>
     /// <param name="scenario">The parsed scenario.</param>
     /// <param name="mistake">The first error; <see langword="null"/> if there is none.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool TryRead(string text, SimScenario? cluster, out SimScenario scenario, out ScenarioMistake? mistake)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -123,6 +124,7 @@ public sealed record SimScenario
     /// </summary>
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null)
     {
         Duration gap = RequestGap ?? Duration.Milliseconds(200);

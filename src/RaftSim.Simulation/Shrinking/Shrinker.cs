@@ -4,6 +4,7 @@ namespace RaftSim.Simulation.Shrinking;
 /// <param name="Runs">The number of runs so far.</param>
 /// <param name="Decisions">The number of decisions that are left.</param>
 /// <param name="Duration">The current length of the run.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShrinkProgress(int Runs, int Decisions, Duration Duration);
 
 /// <summary>

@@ -4,6 +4,7 @@ namespace RaftSim.Simulation;
 /// The states that a campaign must reach: rare ones, in which defects hide. Each was observed by the checkers in a
 /// world, at one moment or over a while. docs/SIMULATION_STATES.md is generated from these lines.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimState : byte
 {
     // Elections.

@@ -1,6 +1,7 @@
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>A run as an operator would have observed it: <see cref="SimScenario.Tell"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RunStory
 {
     /// <summary>The seed of the run.</summary>

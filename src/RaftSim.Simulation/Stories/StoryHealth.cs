@@ -1,6 +1,7 @@
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>The health that a cluster reports.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum StoryHealth : byte
 {
     /// <summary>There is no leader, so nothing is reported.</summary>

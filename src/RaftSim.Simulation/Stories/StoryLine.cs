@@ -5,6 +5,7 @@ namespace RaftSim.Simulation.Stories;
 /// <param name="Health">The health that the cluster reports afterwards.</param>
 /// <param name="FailureTolerance">The failure tolerance that the cluster reports afterwards.</param>
 /// <param name="Text">The events in sentences.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoryLine(Duration At, StoryHealth Health, int FailureTolerance, string Text)
 {
     /// <summary>The events without times and amounts, to find repeated lines.</summary>

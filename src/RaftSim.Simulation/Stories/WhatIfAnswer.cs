@@ -1,6 +1,7 @@
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>The stories of one question under many seeds: how it usually goes, and how it goes in the worst case.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WhatIfAnswer
 {
     private readonly RunStory[] _fromBest;

@@ -3,6 +3,7 @@ using System.Globalization;
 namespace RaftSim.Simulation.Timing;
 
 /// <summary>The measures that a <see cref="Requirement"/> can limit.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RunMeasure : byte
 {
     /// <summary><see cref="RunTimes.Commands"/>.</summary>

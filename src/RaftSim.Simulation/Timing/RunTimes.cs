@@ -6,6 +6,7 @@ namespace RaftSim.Simulation.Timing;
 /// How long callers waited and how long failovers took, in one run or in many, in virtual time. The measurement lasts
 /// from the start to the end of the faults. The time in which a world recovers for the liveness checks does not count.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunTimes
 {
     /// <summary>

@@ -7,6 +7,7 @@ namespace RaftSim.Simulation.Timing;
 /// Counts durations in buckets that are a 64th of their value wide. So a percentile is at most 1.6 % too high, however
 /// many durations there are. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Spans
 {
     // Below 2^7 ns each bucket holds a single value. Above that, each power of two has 64 buckets.

@@ -4,6 +4,7 @@ using RaftSim.Simulation.Faults;
 namespace RaftSim.Simulation;
 
 /// <summary>The kinds of decisions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DecisionKind : byte
 {
     /// <summary>A fault strikes.</summary>
@@ -25,6 +26,7 @@ public enum DecisionKind : byte
 /// One thing that a seed decides while a world runs. Its effect depends only on the seed and on the properties here. So
 /// it can be left out without changing the others: <see cref="SimWorld.WithOnly"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Decision : IComparable<Decision>
 {
     private const string StrikeWord = "strike";

@@ -67,6 +67,7 @@ public sealed record SimOptions
     /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a value is out of
     /// range, here or in the options of the network or the disk.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {
         Network.Validate();

@@ -11,6 +11,7 @@ public sealed partial class SimWorld
     internal Action<DiskStep>? DiskSteps { get; set; }
 
     /// <summary>Returns the number of operations of a server's disk since the start of the world.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public long DiskOperations(int server) => ServerOf(server).DiskOperations;
 
     /// <summary>
@@ -22,6 +23,7 @@ public sealed partial class SimWorld
     /// <param name="downtime">
     /// How long the server is down, also if it gives up later. Zero: until a script restarts it.
     /// </param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void CrashAt(CrashPoint point, Duration downtime)
     {
         SimServer server = ServerOf(point.Server, nameof(point));

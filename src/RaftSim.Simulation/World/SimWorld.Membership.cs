@@ -42,6 +42,7 @@ public sealed partial class SimWorld
     /// <see cref="Run"/> is then the same up to its end. Above 0 and at most <see cref="DurationMax"/>; default: the
     /// length of the run itself.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SimWorld WithPlanned(Duration length)
     {
         Rule.RequireLength(length, nameof(length));

@@ -230,6 +230,7 @@ public sealed partial class SimWorld
     /// <summary>
     /// Compares the whole log of every server that is up with what was seen of it, and lets the checkers judge it.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void RequireLogs() => Watched(() =>
     {
         foreach (SimServer server in _servers)

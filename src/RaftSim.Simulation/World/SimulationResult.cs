@@ -8,6 +8,7 @@ namespace RaftSim.Simulation;
 /// <param name="Checker">The name of the checker that found it.</param>
 /// <param name="Time">When it was found, since the start of the world.</param>
 /// <param name="Explanation">What happened.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Violation(string Checker, Duration Time, string Explanation);
 
 /// <summary>The result of a run.</summary>
@@ -71,6 +72,7 @@ public sealed record SimulationResult
     public RunTimes Times { get; init; } = new();
 
     /// <summary>The states of the catalogue that were reached.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public StatesReached Reached { get; init; }
 
     /// <summary>The names given to <see cref="SimWorld.Sometimes"/>, in ordinal order.</summary>

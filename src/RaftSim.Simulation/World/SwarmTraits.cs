@@ -4,6 +4,7 @@ namespace RaftSim.Simulation;
 /// The traits that a swarm draws for a world besides its faults. Each of them can keep its default instead.
 /// </summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SwarmTraits
 {
     /// <summary>Nothing.</summary>

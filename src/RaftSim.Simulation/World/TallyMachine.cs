@@ -8,6 +8,7 @@ namespace RaftSim.Simulation;
 /// A small state machine with answers that reveal its whole history: the number of applied commands, and a hash over
 /// all of them, including their order.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TallyMachine : IStateMachine
 {
     internal const int StateBytes = 512;

@@ -58,6 +58,7 @@ public sealed record Workload
     /// Throws <see cref="ArgumentOutOfRangeException"/> that names the value and the rule when a chance, a number or the gap is
     /// out of range.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {
         Rule.RequireNotNegative(Gap, nameof(Gap));

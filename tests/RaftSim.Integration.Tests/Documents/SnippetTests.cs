@@ -6,14 +6,21 @@ namespace RaftSim.Integration.Tests.Documents;
 public sealed class SnippetTests
 {
     /// <summary>Every page that has C# code.</summary>
-    public static TheoryData<string> Pages =>
-    [
-        .. Golden.Find("../..", "*.md")
-            .Where(static page => Golden.Read("../../" + page).Contains("\n```csharp\n", StringComparison.Ordinal)),
-    ];
+    public static TheoryData<string> Pages => [.. WithCode()];
+
+    /// <summary>The same without the page that describes the inside.</summary>
+    public static TheoryData<string> PagesForUsers => [.. WithCode().Where(static page => page is not "docs/ARCHITECTURE.md")];
 
     // Goal: what users copy from a page compiles.
     [Theory]
     [MemberData(nameof(Pages))]
     public void Code_of_a_page_compiles(string page) => Assert.Empty(new PageCode(page).Errors());
+
+    // Goal: completion offers everything that an example for users names.
+    [Theory]
+    [MemberData(nameof(PagesForUsers))]
+    public void Code_for_users_names_nothing_hidden(string page) => Assert.Empty(new PageCode(page).HiddenNames());
+
+    private static IEnumerable<string> WithCode() => Golden.Find("../..", "*.md")
+        .Where(static page => Golden.Read("../../" + page).Contains("\n```csharp\n", StringComparison.Ordinal));
 }

@@ -1,4 +1,5 @@
 using System.Runtime.Loader;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftSim.Runtime;
@@ -14,6 +15,15 @@ internal static class HostingProgram
     /// <summary>The argument that deletes the server's folder while it runs.</summary>
     public const string LoseFolder = "lose-folder";
 
+    /// <summary>The argument that declines RaftSim's handler for uncaught exceptions.</summary>
+    public const string Decline = "decline";
+
+    /// <summary>The argument that takes the settings from a configuration section.</summary>
+    public const string Section = "section";
+
+    /// <summary>The exit code of the program's own handler.</summary>
+    public const int OwnExitCode = 7;
+
     /// <summary>The argument that runs the program in another file, with the arguments after it.</summary>
     public const string OtherProgram = "run";
 
@@ -28,12 +38,7 @@ internal static class HostingProgram
 
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<IStateMachine>(new SumMachine());
-        builder.Services.AddRaftServer(options =>
-        {
-            options.Name = args[0];
-            options.DataFolder = args[1];
-            options.SegmentBytes = 4_096;
-        });
+        AddServer(builder, args);
         using IHost host = builder.Build();
         if (args.Contains(LoseFolder, StringComparer.Ordinal))
         {
@@ -45,6 +50,29 @@ internal static class HostingProgram
         }
 
         await host.RunAsync();
+    }
+
+    private static void AddServer(HostApplicationBuilder builder, string[] args)
+    {
+        bool declines = args.Contains(Decline, StringComparer.Ordinal);
+        IConfiguration section = builder.Configuration.GetSection("Raft");
+        _ = (declines, args.Contains(Section, StringComparer.Ordinal)) switch
+        {
+            (false, false) => builder.Services.AddRaftServer(Configure),
+            (false, true) => builder.Services.AddRaftServer(section, Configure),
+            (true, false) => builder.Services.AddRaftServer(Configure, exitOnUncaughtFailure: false),
+            (true, true) => builder.Services.AddRaftServer(section, Configure, exitOnUncaughtFailure: false),
+        };
+
+        // Handlers run in the order in which they were added, so RaftSim's would end the process before this one.
+        AppDomain.CurrentDomain.UnhandledException += (_, _) => Environment.Exit(OwnExitCode);
+
+        void Configure(RaftServerOptions options)
+        {
+            options.Name = args[0];
+            options.DataFolder = args[1];
+            options.SegmentBytes = 4_096;
+        }
     }
 
     // Fills the segment, so that the server has to create a new file, which fails.

@@ -37,6 +37,20 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Contains(reason, program.Error.Text, StringComparison.Ordinal);
     }
 
+    // Goal: a program that declines the handler of AddRaftServer handles an uncaught failure in its own way.
+    [Theory]
+    [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline)]
+    [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline, HostingProgram.Section)]
+    [InlineData(1, HostingProgram.Section)]
+    public async Task Program_can_decline_the_handler_for_uncaught_failures(int exitCode, params string[] arguments)
+    {
+        await using ChildServer program = Start("", arguments);
+
+        Assert.Equal(exitCode, await program.EndAsync());
+
+        Assert.Equal(exitCode == 1, program.Error.Text.StartsWith("error: ", StringComparison.Ordinal));
+    }
+
     private ChildServer Start(string name, params string[] more) => ChildServer.Start(
         "RaftSim.Integration.Tests.dll",
         _folder.Path,

@@ -1,0 +1,67 @@
+using System.ComponentModel;
+using System.Reflection;
+using RaftSim.Tidy;
+
+namespace RaftSim.Integration.Tests.Tidy;
+
+/// <summary>Tests that completion offers exactly the types that the section "Types" of LIBRARY.md lists.</summary>
+public sealed class TidySurfaceTests
+{
+    // The plumbing that earlier releases made public. It cannot become internal, and no type may join it.
+    private const int HiddenTypes = 224;
+
+    // Goal: every public type is listed for users, or is old plumbing that completion does not offer.
+    [Fact]
+    public void Public_types_are_listed_or_hidden() => Assert.Empty(Problems(PublicTypes(), ListedTypes()));
+
+    // Goal: a new type cannot be made public by hiding it and writing it into the list of shipped types.
+    [Fact]
+    public void No_type_joins_the_hidden_ones() => Assert.Equal(HiddenTypes, PublicTypes().Count(static type => type.IsHidden));
+
+    // Goal: each way to break the rule is found, and only these.
+    [Fact]
+    public void Rule_finds_each_kind_of_mistake()
+    {
+        PublicType[] types =
+        [
+            new("Listed", IsHidden: false, IsShipped: false),
+            new("Plumbing", IsHidden: true, IsShipped: true),
+            new("Unlisted", IsHidden: false, IsShipped: true),
+            new("NewPlumbing", IsHidden: true, IsShipped: false),
+            new("Needed", IsHidden: true, IsShipped: true),
+        ];
+
+        IEnumerable<string> found = Problems(types, ["Listed", "Needed", "Misspelled"]);
+
+        Assert.Equal(["Unlisted", "NewPlumbing", "Needed", "Misspelled"], found.Select(static line => line.Split(' ')[0]));
+    }
+
+    private static IEnumerable<string> Problems(PublicType[] types, string[] listed) => types
+        .Where(type => !(type.IsHidden && type.IsShipped) && !listed.Contains(type.Name, StringComparer.Ordinal))
+        .Where(static type => type.Name is not ("ServerNode" or "SimNetwork"))
+        .Select(static type => $"{type.Name} is public: make it internal, or list it under \"Types\" in LIBRARY.md")
+        .Concat(listed
+            .Except(types.Where(static type => !type.IsHidden).Select(static type => type.Name), StringComparer.Ordinal)
+            .Select(static name => $"{name} is listed under \"Types\" in LIBRARY.md, but is hidden or not public"));
+
+    // Returns the words in backticks of the section.
+    private static string[] ListedTypes() =>
+    [
+        .. Golden.Read("../../docs/LIBRARY.md").Split("\n## ")
+            .Single(static section => section.StartsWith("Types\n", StringComparison.Ordinal))
+            .Split('`').Where(static (_, index) => index % 2 == 1),
+    ];
+
+    private static PublicType[] PublicTypes() =>
+    [
+        .. from list in Golden.Find("../../src", "PublicAPI.Shipped.txt")
+           let shipped = Golden.Read("../../src/" + list).Split('\n').Select(static line => line.Split('<')[0]).ToArray()
+           from type in Assembly.Load(list.Split('/')[0]).GetExportedTypes()
+           select new PublicType(
+               type.Name.Split('`')[0],
+               type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State is EditorBrowsableState.Never,
+               shipped.Contains(type.FullName!.Split('`')[0].Replace('+', '.'), StringComparer.Ordinal)),
+    ];
+
+    private sealed record PublicType(string Name, bool IsHidden, bool IsShipped);
+}
