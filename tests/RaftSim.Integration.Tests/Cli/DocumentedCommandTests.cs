@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
 using RaftSim.Cli;
 using RaftSim.Cli.Syntax;
-using RaftSim.Tidy;
+using RaftSim.Integration.Tests.Documents;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -27,23 +27,10 @@ public sealed partial class DocumentedCommandTests
     }
 
     // Goal: the program accepts every command in the documentation.
-    [Theory]
-    [InlineData("README.md")]
-    [InlineData("docs/AUTOPILOT.md")]
-    [InlineData("docs/CLI.md")]
-    [InlineData("docs/ENGINES.md")]
-    [InlineData("docs/HACKING.md")]
-    [InlineData("docs/OPERATIONS.md")]
-    [InlineData("docs/SECURITY.md")]
-    [InlineData("docs/SIMULATION.md")]
-    [InlineData("docs/SIMULATION_CHECKERS.md")]
-    [InlineData("docs/SIMULATION_FAULTS.md")]
-    [InlineData("docs/STORAGE.md")]
-    [InlineData("docs/WHAT_IF.md")]
-    [InlineData("src/RaftSim.Cli/README.md")]
-    public void Commands_of_a_page_are_understood(string page)
+    [Fact]
+    public void Commands_of_all_pages_are_understood()
     {
-        string[] commands = [.. Blocks(page).Where(static line => Program().IsMatch(line))];
+        string[] commands = [.. PageBlock.Pages.SelectMany(Blocks).Where(static line => Program().IsMatch(line))];
         Assert.NotEmpty(commands);
         Assert.Empty(commands.SelectMany(Misunderstood));
     }
@@ -61,9 +48,7 @@ public sealed partial class DocumentedCommandTests
 
     // Returns the lines of all command blocks on a page, which are the blocks without a language.
     private static IEnumerable<string> Blocks(string page) =>
-        Golden.Read("../../" + page).Split("\n```").Index()
-            .Where(static part => part.Index % 2 == 1 && part.Item.StartsWith('\n'))
-            .SelectMany(static part => part.Item.Split('\n'));
+        PageCode.Texts(page, "").SelectMany(static text => text.Split('\n'));
 
     private static IEnumerable<string> Misunderstood(string line)
     {

@@ -4,7 +4,6 @@ using System.Runtime.Loader;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Documents;
 
@@ -46,31 +45,22 @@ internal sealed class PageCode
     ];
 
     private readonly string _page;
-    private readonly List<Block> _blocks = [];
+    private readonly List<Block> _blocks;
 
-    /// <summary>Reads a page, given its path from the root of the repository.</summary>
-    public PageCode(string page)
+    /// <summary>Reads a page, given its path from the root of the repository, and optionally edits its code.</summary>
+    public PageCode(string page, Func<string, string>? edit = null)
     {
         _page = page;
-        int line = 1;
-        foreach ((int index, string part) in Golden.Read("../../" + page).Split("\n```").Index())
-        {
-            if (index % 2 == 1 && part.StartsWith("csharp\n", StringComparison.Ordinal))
-            {
-                _blocks.Add(Read(part["csharp\n".Length..], line + 1));
-            }
-
-            line += part.Count(static letter => letter == '\n') + 1;
-        }
+        _blocks =
+        [
+            .. PageBlock.Of(page).Where(static block => block.Language is "csharp")
+                .Select(block => Read(edit?.Invoke(block.Text) ?? block.Text, block.Line)),
+        ];
     }
 
     /// <summary>Returns the text of the blocks of a page in another language; the empty one for commands.</summary>
     public static IReadOnlyList<string> Texts(string page, string language) =>
-    [
-        .. Golden.Read("../../" + page).Split("\n```").Index()
-            .Where(part => part.Index % 2 == 1 && part.Item.StartsWith(language + "\n", StringComparison.Ordinal))
-            .Select(part => part.Item[(language.Length + 1)..]),
-    ];
+        [.. PageBlock.Of(page).Where(block => block.Language == language).Select(static block => block.Text)];
 
     /// <summary>The number of blocks.</summary>
     public int Count => _blocks.Count;

@@ -1,5 +1,3 @@
-using RaftSim.Tidy;
-
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the C# code in the documents.</summary>
@@ -21,6 +19,6 @@ public sealed class SnippetTests
     [MemberData(nameof(PagesForUsers))]
     public void Code_for_users_names_nothing_hidden(string page) => Assert.Empty(new PageCode(page).HiddenNames());
 
-    private static IEnumerable<string> WithCode() => Golden.Find("../..", "*.md")
-        .Where(static page => Golden.Read("../../" + page).Contains("\n```csharp\n", StringComparison.Ordinal));
+    private static IEnumerable<string> WithCode() =>
+        PageBlock.Pages.Where(static page => PageCode.Texts(page, "csharp").Count > 0);
 }
