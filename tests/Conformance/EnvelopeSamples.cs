@@ -150,6 +150,10 @@ public sealed class EnvelopeSamples
         AddedAt = Index(),
         TwinAt = Maybe() ? Address() : default,
         ConfiguredAddress = Maybe() ? Address() : default,
+        Intent = Pick(Enum.GetValues<JoinIntent>()),
+        AskedAt = Maybe() ? Address() : default,
+        LeaderAt = Maybe() ? Address() : default,
+        Rejection = Text(),
         CommandLevel = (int)_prng.Below(3),
     };
 

@@ -17,8 +17,11 @@ public sealed partial class SimNetwork
     private FirstEffect _slowEffect;
     private FirstEffect _burstEffect;
 
-    /// <summary>Called for every message that is sent, before anything happens to it.</summary>
+    /// <summary>Called for every message that the network accepts, before anything happens to it.</summary>
     internal SentHandler? Watched { get; init; }
+
+    /// <summary>Called for every message that a server tries to send, before the network can refuse it.</summary>
+    internal SentHandler? Offered { get; init; }
 
     /// <summary>Decides whether a fault that was drawn for a message takes place. Null: it always does.</summary>
     internal NoiseHandler? Decided { get; init; }
@@ -274,10 +277,17 @@ public sealed partial class SimNetwork
             return _timeline.Now;
         }
 
-        long span = (bytes?.Length ?? Estimate(envelope)) * Duration.Seconds(1).Nanos / bytesPerSecond;
+        int size = bytes is null ? Estimate(envelope) : SizeWithoutTexts(envelope, bytes);
+        long span = size * Duration.Seconds(1).Nanos / bytesPerSecond;
         link.FreeAt = Math.Max(link.FreeAt, _timeline.Now) + span;
         return link.FreeAt;
     }
+
+    // The wording of a text must not change a run.
+    private int SizeWithoutTexts(in Envelope envelope, byte[] bytes) =>
+        Wordless.Of(envelope.Message) is var message && ReferenceEquals(message, envelope.Message)
+            ? bytes.Length
+            : Encode(envelope with { Message = message }).Length;
 
     private static int Estimate(in Envelope envelope)
     {

@@ -191,6 +191,7 @@ public sealed partial class SimNetwork
 
     private bool Send(int from, in Envelope envelope)
     {
+        Offered?.Invoke(from, envelope);
         if (!TryRoute(from, envelope, out int to, out bool isLeft))
         {
             return false;

@@ -10,6 +10,7 @@ public sealed partial class SimWorld
     // Even hundreds of simultaneous requests cause only a few thousand events.
     private const int EventsOfMomentMax = 100_000;
 
+    private readonly OutputDigest _digest = new();
     private long _moment;
     private int _eventsOfMoment;
 
@@ -121,7 +122,7 @@ public sealed partial class SimWorld
     {
         if (Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp)
         {
-            Note(next, Describe(from, envelope));
+            Note(next, ((ulong)from << 32) | (uint)next.Slot);
             TellMessage(server, from, envelope);
             Take(server, ServerInput.Received(envelope));
         }
@@ -163,19 +164,11 @@ public sealed partial class SimWorld
         _hash.Add(gist);
     }
 
-    private static ulong Describe(int from, in Envelope envelope)
+    // A message counts when it is sent, even if the network refuses or loses it.
+    private void NoteSent(int from, in Envelope envelope)
     {
-        ulong gist = ((ulong)envelope.Message.Kind << 40) | ((ulong)envelope.Lane << 32) | (uint)from;
-        if (envelope.Message.Kind != ServerMessageKind.Raft)
-        {
-            return gist;
-        }
-
-        ref readonly RaftMessage raft = ref envelope.Message.Raft;
-        gist = Prng.Hash(gist, ((ulong)raft.Kind << 1) | (raft.Reject ? 1UL : 0UL));
-        gist = Prng.Hash(gist, raft.Term.Value ^ (raft.LogTerm.Value << 32));
-        gist = Prng.Hash(gist, raft.Index.Value ^ (raft.Commit.Value << 32));
-        return Prng.Hash(gist, raft.Hint.Value ^ ((ulong)raft.Entries.Length << 40) ^ (raft.AddedAt.Value << 20));
+        _hash.Add(from);
+        _hash.Add(_digest.Of(envelope));
     }
 
     private void Take(SimServer server, in ServerInput input)

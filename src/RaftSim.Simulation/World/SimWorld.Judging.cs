@@ -280,7 +280,7 @@ public sealed partial class SimWorld
             world._answered++;
             world._acknowledged += reply is CommandReply ? 1 : 0;
             world._hash.Add(requestId);
-            world._hash.Add(Gist(reply));
+            world._hash.Add(OutputDigest.Of(reply));
             if (world.Trace is not null)
             {
                 world.Tell(server, $"answers request {requestId}: {reply}");
@@ -307,7 +307,7 @@ public sealed partial class SimWorld
 
         private void Take(in ServerEvent serverEvent)
         {
-            world._hash.Add(((ulong)serverEvent.Kind << 56) ^ serverEvent.Term.Value);
+            world._hash.Add(OutputDigest.Of(serverEvent));
             world.Record?.Raised(server.Number, serverEvent);
             world.Teller?.Raised(serverEvent);
             if (world.Trace is not null)
@@ -325,19 +325,5 @@ public sealed partial class SimWorld
                 server.Failure = serverEvent.Text;
             }
         }
-
-        private static ulong Gist(ServerReply reply) => reply switch
-        {
-            CommandReply done => (1UL << 56) | done.Index.Value,
-            SetAutopilotConfigReply set => (2UL << 56) | (set.Applied ? 1UL : 0UL),
-            RaftConfigurationReply raft => (3UL << 56) | raft.Index.Value,
-            AutopilotConfigReply config => (4UL << 56) | config.ModifyIndex.Value,
-            AutopilotHealthReply health => (5UL << 56) | (health.State is { Healthy: true } ? 1UL : 0UL),
-            QueryReply query => (8UL << 56) ^ Prng.Hash(query.Index.Value, TraceHash.Of(query.Result.Span, 0)),
-            TransferLeadershipReply transfer => (9UL << 56) | (transfer.From == transfer.To ? 1UL : 0UL),
-            SessionReply session => (10UL << 56) | session.Session.Value,
-            ErrorReply error => (6UL << 56) | (ulong)error.Kind,
-            _ => 7UL << 56,
-        };
     }
 }

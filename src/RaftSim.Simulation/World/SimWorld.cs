@@ -75,6 +75,7 @@ public sealed partial class SimWorld
         {
             Options = Options.Network,
             EncodesMessages = Options.EncodesMessages,
+            Offered = NoteSent,
             Watched = Observe,
             Decided = Befalls,
             Reporting = from => NoteReport(At(from)),

@@ -1,0 +1,82 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using Google.Protobuf;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Reduces what a server sends and reports to numbers for the trace hash. Every field counts, except human-readable texts. The
+/// digest is taken of the wire format wherever one exists, so a new field counts without a change here.
+/// </summary>
+internal sealed class OutputDigest
+{
+    private readonly ArrayBufferWriter<byte> _encoded = new();
+
+    /// <summary>Returns the digest of an event.</summary>
+    public static ulong Of(in ServerEvent happened) => Of(
+        happened.Subject.ToString(),
+        Fold(
+            (ulong)happened.Kind, (ulong)happened.Code.Action, (ulong)happened.Code.Phase, (ulong)happened.Code.Reason,
+            happened.Term.Value));
+
+    /// <summary>Returns the digest of an answer to a caller.</summary>
+    public static ulong Of(ServerReply reply) => Wordless.Of(reply) switch
+    {
+        // These two are never forwarded, so they have no wire format.
+        AgentReply agent => Of(agent),
+        JoinReply join => Fold((ulong)join.Joined, (ulong)join.Error.Length, (ulong)join.Warning.Length),
+        ServerReply other => Of(ReplyMap.To(new ForwardedReply(default, other) { Term = default })),
+    };
+
+    /// <summary>Returns the digest of a message and its envelope.</summary>
+    public ulong Of(in Envelope envelope)
+    {
+        _encoded.ResetWrittenCount();
+        try
+        {
+            WireCodec.Encode(envelope with { Message = Wordless.Of(envelope.Message) }, _encoded);
+        }
+        catch (ArgumentException)
+        {
+            // No real transport could send it.
+            return (ulong)envelope.Message.Kind;
+        }
+
+        return Of(_encoded.WrittenSpan);
+    }
+
+    private static ulong Of(AgentReply agent)
+    {
+        RaftStatus status = agent.Status;
+        return Of(
+            $"{status.Self} {status.Vote} {status.Leader} {status.TransferTarget} {agent.Leader}",
+            Fold(
+                (ulong)status.Role, status.Term.Value, status.LastIndex.Value, status.LastTerm.Value, status.LogStart.Index.Value,
+                status.LogStart.Term.Value, status.Snapshot.Index.Value, status.Snapshot.Term.Value, status.DurableIndex.Value,
+                status.Commit.Value, status.HandedOut.Value, status.Applied.Value, status.HasCommittedThisTerm ? 1UL : 0UL,
+                status.ConfigurationIndex.Value, Of(WireCodec.Configurations.Encode(status.Configuration).Span),
+                unchecked((ulong)(status.LeaderContact?.Nanos ?? -1)), unchecked((ulong)(agent.LeaderContact?.Nanos ?? -1)),
+                agent.RecoveredThrough.Value, Of(RosterMap.To(new RosterPart(0, 0, agent.Members)))));
+    }
+
+    private static ulong Of(IMessage message) => Of(message.ToByteArray());
+
+    // The checksum takes a fraction of the time of TraceHash.Of, and there is one for every message.
+    private static ulong Of(ReadOnlySpan<byte> bytes) => ((ulong)bytes.Length << 32) | Crc32C.Compute(bytes);
+
+    private static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
+
+    private static ulong Fold(params ReadOnlySpan<ulong> numbers)
+    {
+        ulong digest = 0;
+        foreach (ulong number in numbers)
+        {
+            digest = Prng.Hash(digest + 1, number);
+        }
+
+        return digest;
+    }
+}
