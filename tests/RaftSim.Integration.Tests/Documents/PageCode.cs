@@ -87,15 +87,15 @@ internal sealed class PageCode
     /// <summary>Writes a block as a program to a file.</summary>
     public void Write(int block, string path) => Assert.True(Compile(block).Emit(path).Success);
 
-    /// <summary>Runs a block in this process.</summary>
+    /// <summary>Runs a block in this process. A block that only declares types is only compiled.</summary>
     public async Task RunAsync(int block)
     {
         await using MemoryStream assembly = new();
         Assert.True(Compile(block).Emit(assembly).Success);
         assembly.Position = 0;
         AssemblyLoadContext context = new(_page, isCollectible: true);
-        MethodInfo main = context.LoadFromStream(assembly).EntryPoint!;
-        await Task.Run(() => main.Invoke(null, [Array.Empty<string>()]));
+        MethodInfo? main = context.LoadFromStream(assembly).EntryPoint;
+        await Task.Run(() => main?.Invoke(null, [Array.Empty<string>()]));
         context.Unload();
     }
 
