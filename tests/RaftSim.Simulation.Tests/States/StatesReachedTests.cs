@@ -68,7 +68,10 @@ public sealed class StatesReachedTests
     [Fact]
     public void The_page_lists_every_state()
     {
-        StringBuilder page = new("# States that a campaign must reach\n\n| state | what |\n|---|---|\n");
+        StringBuilder page = new(
+            "# States that a campaign must reach\n\n"
+            + "[A long campaign](SIMULATION_CHECKERS.md#did-the-checkers-have-anything-to-compare) "
+            + "fails if no world reaches one of these.\n\n| state | what |\n|---|---|\n");
         string[] lines = File.ReadAllLines(Source());
         int listed = 0;
         for (int i = 1; i < lines.Length; i++)
