@@ -14,9 +14,9 @@ public static class CommandLine
 {
     private const string Description =
         "Real Raft servers with an autopilot and the Nomad operator API.\n\n"
-        + "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of the "
-        + "section RaftSim in appsettings.json in the current folder (ElectionTimeout). The option beats the variable, which "
-        + "beats the file. Durations are Go's: 200ms, 10s, 1m30s.";
+        + "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of "
+        + "the section RaftSim in appsettings.json in the current folder (ElectionTimeout). An option overrides the variable, "
+        + "which overrides the file. Durations use Go's format: 200ms, 10s, 1m30s.";
 
     /// <summary>
     /// Runs one command. Returns 0 if the command succeeded, or if an interruption is its normal end; returns 1 if it

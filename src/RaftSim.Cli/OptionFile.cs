@@ -33,11 +33,12 @@ internal static class OptionFile
         }
 
         string cause = e.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)
-            ? $"{json.Path} has a value of the wrong kind or form; times are written as 2030-01-02T03:04:05Z."
+            ? $"{json.Path} has a value of the wrong type or format; times are written as 2030-01-02T03:04:05Z."
             : e.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
 
         // This message of .NET quotes the rest of the file, which may have secrets.
-        cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal) ? "A text must be in quotes." : cause;
+        cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal) ? "A "
+            + "string must be in quotes." : cause;
         return string.Create(CultureInfo.InvariantCulture, $"{cause} Line {line + 1}, column {column + 1}.");
     }
 }

@@ -23,8 +23,8 @@ public sealed record RecoveredState
 
     /// <summary>Returns the error text for a log that starts after the end of its snapshot.</summary>
     internal static string MissingBefore(LogIndex start, LogIndex snapshot) => snapshot == LogIndex.Zero
-        ? $"the log begins behind index {start}, but there is no snapshot"
-        : $"the log begins behind index {start}, but the snapshot ends at index {snapshot}";
+        ? $"the log begins after index {start}, but there is no snapshot"
+        : $"the log begins after index {start}, but the snapshot ends at index {snapshot}";
 
     /// <summary>The entries after <see cref="LogStart"/>, without gaps.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];

@@ -161,7 +161,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <inheritdoc/>
     public SnapshotHandle DescribeSnapshot(LogIndex index)
     {
-        Invariant.Require(index == _handedOut, "a snapshot is taken of everything that was handed out");
+        Invariant.Require(index == _handedOut, "a snapshot must cover all entries that were handed out");
         return new SnapshotHandle(
             new LogPosition(index, _handedOutTerm),
             _settledIndex,
@@ -205,7 +205,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
 
         if (node.FindFault() is { } fault)
         {
-            _services.Fail(new ServerFailedException($"the log of DotNext has failed: {fault.Message}", fault));
+            _services.Fail(new ServerFailedException($"the DotNext log failed: {fault.Message}", fault));
             return;
         }
 

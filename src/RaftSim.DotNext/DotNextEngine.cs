@@ -38,7 +38,7 @@ public sealed class DotNextEngine : IRaftEngine
         {
             if (isSet)
             {
-                problems.Add($"{setting}: the engine {Name} has no {feature}");
+                problems.Add($"{setting}: the engine {Name} does not support {feature}");
             }
         }
     }

@@ -43,8 +43,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
         {
             throw new ServerFailedException(
-                $"{services.Folder} is missing or damaged: without its log this server would vote against what it has "
-                + "promised. Empty the whole data folder, so that it joins as a new server");
+                $"{services.Folder} is missing or damaged: without its log this server could vote twice or forget acknowledged "
+                + "entries. Empty the whole data folder, so that it joins as a new server");
         }
 
         if (first is var (list, version) && Members.Version < MemberFile.Provisional)

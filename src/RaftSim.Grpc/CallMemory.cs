@@ -36,5 +36,5 @@ internal sealed class CallMemory
     /// <summary>Returns the error in place of an answer that cannot be sent. A write was carried out nevertheless.</summary>
     public static ErrorReply NoRoomFor(int bytes, bool isWrite) => new(
         isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Busy,
-        $"an answer of {bytes} bytes: too many others wait for their callers to read them");
+        $"an answer of {bytes} bytes: too many other answers are waiting to be read");
 }

@@ -119,7 +119,7 @@ internal sealed class PipelineCall
         {
             reply = ProtocolMap.FromMessage(message) switch
             {
-                null => new ErrorReply(ServerErrorKind.Refused, "this release does not know the request"),
+                null => new ErrorReply(ServerErrorKind.Refused, "this release does not support the request"),
                 var request when CallGuard.Denial(request, rights) is { } denial => _denial = denial,
                 var request => await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false),
             };

@@ -54,7 +54,8 @@ internal sealed class PipelineClient : IAsyncDisposable
             if (_waiting.Count >= Limits.PendingRequestsMax)
             {
                 return Task.FromResult<ServerReply>(new ErrorReply(
-                    ServerErrorKind.Busy, $"{Limits.PendingRequestsMax} requests wait for an answer of {_server}"));
+                    ServerErrorKind.Busy,
+                        $"{Limits.PendingRequestsMax} requests are already waiting for an answer from {_server}"));
             }
 
             _waiting.Add(question.Message.Id, question);
@@ -118,7 +119,7 @@ internal sealed class PipelineClient : IAsyncDisposable
                 }
             }
 
-            End("the server has ended the connection");
+            End("the server closed the connection");
         }
         catch (RpcException e) when (isUnread)
         {

@@ -51,7 +51,7 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
     }
 
     private static Marshaller<T> Reading<T>(Func<ReadOnlySequence<byte>, T> parse) => new(
-        static (T _, SerializationContext _) => throw new NotSupportedException("a server writes no request"),
+        static (T _, SerializationContext _) => throw new NotSupportedException("a server does not write requests"),
         message =>
         {
             try
@@ -72,5 +72,5 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
             reply.WriteTo(output.GetBufferWriter());
             output.Complete();
         },
-        static (DeserializationContext _) => throw new NotSupportedException("a server reads no reply"));
+        static (DeserializationContext _) => throw new NotSupportedException("a server does not read replies"));
 }

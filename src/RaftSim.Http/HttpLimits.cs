@@ -12,32 +12,33 @@ public sealed class HttpLimits
     /// The maximum number of simultaneous connections; any further one is closed without a reply. The limit is lower if
     /// the process may open only a few files. Default: 1024.
     /// </summary>
-    [Description("Most connections at the same time; one more is closed. Fewer where the process may open only a few files")]
+    [Description("Maximum number of connections; further ones are closed. Reduced if the process has a low limit of open files")]
     public int ConnectionsMax { get; set; } = 1_024;
 
     /// <summary>The maximum size of a request's header lines in bytes. At least 1 KiB; default: 32 KiB.</summary>
-    [Description("Most bytes of a request's header lines")]
+    [Description("Maximum size of a request's headers in bytes")]
     public int HeaderBytesMax { get; set; } = 32 << 10;
 
     /// <summary>
     /// The maximum number of bytes that are read from a body, unless an endpoint has its own limit. Default: 1 MiB.
     /// </summary>
-    [Description("Most bytes of a request's body")]
+    [Description("Maximum size of a request's body in bytes")]
     public int BodyBytesMax { get; set; } = 1 << 20;
 
     /// <summary>The time limit for receiving the header lines of a request, and again for its body. Default: 10 s.</summary>
-    [Description("How long the header lines of a request may take, and then its body")]
+    [Description("Time limit for receiving a request's headers, and again for its body")]
     public Duration RequestTimeout { get; set; } = Duration.Seconds(10);
 
     /// <summary>The time after which an idle connection is closed. Default: 2 min.</summary>
-    [Description("How long a connection without a request is kept")]
+    [Description("How long an idle connection stays open")]
     public Duration IdleTimeout { get; set; } = Duration.Seconds(120);
 
     /// <summary>
     /// The minimum rate, in bytes per second, at which a caller must send a body and receive a reply, after the first 5
     /// s. A value of 0 sets no minimum. Default: 240.
     /// </summary>
-    [Description("Bytes a second that a caller must send of a body, and take of a reply, after 5s; 0 for any number")]
+    [Description(
+        "Minimum bytes per second at which a caller must send a body and read a reply, after the first 5s; 0 for no minimum")]
     public int BytesPerSecondMin { get; set; } = 240;
 
     /// <summary>Returns the problems of the limits, each in one line that names the value and the rule.</summary>

@@ -37,7 +37,7 @@ internal sealed class PrometheusText : IDisposable
         NoteCounter(NameOf(Figures.AppliedName));
         _contacts = _metrics.CreateSummary(
             NameOf(Figures.ContactsName),
-            "Age of the last contact of the other servers, in milliseconds.",
+            "Time since the last contact with the other servers, in milliseconds.",
             new SummaryConfiguration
             {
                 Objectives = [new(0.5, 0.05), new(0.9, 0.01), new(0.99, 0.001)],

@@ -11,7 +11,7 @@ internal sealed class NoStateMachine : IStateMachine
 
     /// <inheritdoc/>
     public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        throw new NotSupportedException("there is none on this server");
+        throw new NotSupportedException("this server has no state machine");
 
     /// <inheritdoc/>
     public string SnapshotName => "no state machine";
@@ -27,7 +27,7 @@ internal sealed class NoStateMachine : IStateMachine
         public int Read(Span<byte> buffer) => 0;
 
         public void Write(ReadOnlySpan<byte> bytes) =>
-            throw new NotSupportedException("there is none, but the snapshot holds the state of one");
+            throw new NotSupportedException("this server has no state machine, but the snapshot contains the state of one");
 
         public void Commit() { }
 

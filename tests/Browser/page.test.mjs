@@ -18,7 +18,7 @@ const row = (page, name) => page.getByRole("row").filter({ has: page.getByText(n
 test("A cluster that loses its servers says so, without errors and barriers", () => withCluster(3, async servers => {
   for (const look of Object.values(Looks)) {
     await open(servers[0], look, async page => {
-      await says(page, "headline", "All is well");
+      await says(page, "headline", "The cluster is healthy");
       await checkAccess(page);
       await checkWidth(page);
     });
@@ -47,8 +47,8 @@ test("Nonsense in a form is blamed beside its field and changes nothing", () => 
     for (const [name, value, rule] of [
       ["LastContactThreshold", "5 minutes", "\"5 minutes\" is not a duration such as 200ms, 10s or 1m30s"],
       ["LastContactThreshold", "0s", "\"0s\" must be more than 0"],
-      ["MinQuorum", "-1", "\"-1\" is not a whole number from 0 on"],
-      ["MaxTrailingLogs", "", "Give a whole number from 0 on"]]) {
+      ["MinQuorum", "-1", "\"-1\" is not a whole number, 0 or more"],
+      ["MaxTrailingLogs", "", "Enter a whole number, 0 or more"]]) {
       await page.fill(`#${name}`, value);
       await page.click("#save");
       assert.equal(await page.textContent(`#${name}-error`), rule);
@@ -85,7 +85,7 @@ test("Settings are saved, and never over a change of somebody else", () => withC
     await page.waitForSelector("#save:enabled");
     await fetch(`${server.url}/v1/operator/autopilot/configuration`, { method: "PUT", body: "{\"MinQuorum\":5}" });
     await page.click("#save");
-    await says(page, "settings-told", "Not saved: the settings were changed elsewhere meanwhile");
+    await says(page, "settings-told", "Not saved: the settings were changed elsewhere");
     assert.equal((await settingsOf(server)).MinQuorum, 5);
     await page.click("#undo");
     await page.waitForFunction(() => document.getElementById("MinQuorum").value === "5");
@@ -97,14 +97,14 @@ test("A strict setting is saved after its cost was said, and the advice names it
     await says(page, "act", "Nothing to do");
     await page.fill("#LastContactThreshold", "1us");
     await page.click("#save");
-    await says(page, "question-cost", "for 1us counts as unhealthy, even if it runs");
+    await says(page, "question-cost", "for 1us counts as unhealthy, even if it is running");
     await page.click("#question-no");
     assert.notEqual((await settingsOf(servers[0])).LastContactThreshold, "1µs");
 
     await page.click("#save");
     await page.click("#question-yes");
     await says(page, "settings-told", "Saved.");
-    await says(page, "headline", "run, but count as unhealthy");
+    await says(page, "headline", "are running but unhealthy");
     await says(page, "advice", "LastContactThreshold 1µs is too short");
   });
 }));
@@ -115,7 +115,7 @@ test("Leadership moves by keyboard, after its cost was said", () => withCluster(
     const name = (await other.getAttribute("aria-label")).split(": ")[1];
     await other.focus();
     await page.keyboard.press("Enter");
-    await says(page, "question-cost", `Writes wait for a moment, until ${name} leads`);
+    await says(page, "question-cost", `Writes pause briefly while ${name} takes over`);
     assert.equal(await page.evaluate(() => document.activeElement.id), "question-no");
     await checkAccess(page);
     await page.keyboard.press("Escape");
@@ -134,7 +134,7 @@ test("A removal states its cost and is carried out", () => withCluster(3, async 
   await servers[2].stop();
   await open(servers[0], Looks.light, async page => {
     await page.getByRole("button", { name: "Remove… s2" }).click();
-    await says(page, "question-cost", "s2 votes. Without it");
+    await says(page, "question-cost", "s2 is a voter. Without it");
     await page.keyboard.press("Escape");
     await page.getByRole("button", { name: "Remove… s3" }).click();
     await page.click("#question-yes");
@@ -152,16 +152,16 @@ test("A token is asked for, kept in the tab alone, and hides what it does not al
   await withCluster(1, ([server]) => withPage(`${server.url}/ui/`, Looks.light, async page => {
     await page.fill("#token", "wrong-wrong-wrong-wrong");
     await page.keyboard.press("Enter");
-    await says(page, "token-error", "Permission denied: this token may not read how the cluster is");
+    await says(page, "token-error", "Permission denied: this token may not read the cluster's state");
     await checkAccess(page);
     await page.fill("#token", "read-read-read-read");
     await page.keyboard.press("Enter");
-    await says(page, "headline", "works alone");
+    await says(page, "headline", "is the only voter");
     assert.equal(await page.locator("#save").isVisible(), false);
     assert.equal(await page.getByRole("button", { name: /^Remove/ }).count(), 0);
     assert.equal(await page.evaluate(() => localStorage.length + document.cookie.length), 0);
     await page.reload();
-    await says(page, "headline", "works alone");
+    await says(page, "headline", "is the only voter");
     await page.click("#forget");
     await page.waitForSelector("#entry:not([hidden])");
   }, /status of 403/), "--acl-file", file);

@@ -24,7 +24,7 @@ const isChecked = (page, name) => page.getByRole("checkbox", { name, exact: true
 
 for (const [name, look] of Object.entries(Looks)) {
   test(`A run is shown without errors, requests and barriers: ${name}`, () => withPage(run, look, async page => {
-    assert.match(await page.locator(".verdict").textContent(), /^passed no promise was broken/);
+    assert.match(await page.locator(".verdict").textContent(), /^passed no violations/);
     await checkAccess(page);
     await checkWidth(page);
   }));

@@ -39,7 +39,8 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         return maySign
             ? new(PemOptions.KeyFor(all, certificate, key, folder))
             : throw new UsageException(
-                $"{certificate.Source} {certificate.Value}: must be an authority; {all[0].Subject} may not sign");
+                $"{certificate.Source} {certificate.Value}: must be a certificate authority; {all[0].Subject} "
+                + "may not sign certificates");
     }
 
     /// <summary>Creates a certificate that is signed by this authority, and that ends with it at the latest.</summary>

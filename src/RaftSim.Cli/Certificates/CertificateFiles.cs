@@ -24,7 +24,7 @@ internal sealed record CertificateFiles(string Folder, string Name)
         {
             if (File.Exists(file))
             {
-                throw new UsageException($"{file}: exists already, and is not overwritten");
+                throw new UsageException($"{file}: already exists and will not be overwritten");
             }
         }
 

@@ -22,7 +22,7 @@ internal sealed record ApiAddress(string Url, string? Login)
 
         // Otherwise a part of the password could be a host, or a part of a path a password.
         return login.AsSpan().ContainsAny("/?#")
-            ? throw new UsageException($"{source} \"{Masked(address)}\": must have %2F, %3F and %23 for /, ? and # before an @")
+            ? throw new UsageException($"{source} \"{Masked(address)}\": must use %2F, %3F and %23 for /, ? and # before an @")
             : new((scheme + rest).TrimEnd('/'), login is null ? null : Uri.UnescapeDataString(login));
     }
 

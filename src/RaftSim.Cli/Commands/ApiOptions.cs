@@ -16,23 +16,26 @@ internal static class ApiOptions
         "--address", "NOMAD_ADDR", "URL", $"The HTTP address of any server, {ApiAddress.Default} by default.");
 
     private static readonly General _region = new(
-        "--region", "NOMAD_REGION", "NAME", "The region to ask, by default the server's own.");
+        "--region", "NOMAD_REGION", "NAME", "The region to query, by default the server's own.");
 
     private static readonly General _namespace = new(
-        "--namespace", "NOMAD_NAMESPACE", "NAME", "Sent with each request; servers and their settings are in no namespace.");
+        "--namespace", "NOMAD_NAMESPACE", "NAME",
+            "The namespace to send with each request; servers and their settings are not namespaced.");
 
-    private static readonly General _token = new(TokenOption, "NOMAD_TOKEN", "TOKEN", "Sent as X-Nomad-Token.");
+    private static readonly General _token = new(TokenOption, "NOMAD_TOKEN", "TOKEN", "The ACL token, sent as X-Nomad-Token.");
 
     private static readonly General _caCert = new(
-        "--ca-cert", "NOMAD_CACERT", "FILE", "The authorities of the server's certificate, as PEM.");
+        "--ca-cert", "NOMAD_CACERT", "FILE", "A PEM file with the certificate authorities that verify the server.");
 
     private static readonly General _caPath = new(
-        "--ca-path", "NOMAD_CAPATH", "DIR", "A folder of such files, used if no single file is given.");
+        "--ca-path", "NOMAD_CAPATH", "DIR",
+            "A folder of PEM files with certificate authorities, used if --ca-cert is not given.");
 
     private static readonly General _clientCert = new(
-        "--client-cert", "NOMAD_CLIENT_CERT", "FILE", "The certificate of this client, as PEM.");
+        "--client-cert", "NOMAD_CLIENT_CERT", "FILE", "A PEM file with the client certificate.");
 
-    private static readonly General _clientKey = new("--client-key", "NOMAD_CLIENT_KEY", "FILE", "Its key, as PEM.");
+    private static readonly General _clientKey = new("--client-key", "NOMAD_CLIENT_KEY", "FILE",
+        "A PEM file with the client certificate's private key.");
 
     private static readonly General _serverName = new(
         "--tls-server-name", "NOMAD_TLS_SERVER_NAME", "NAME", "The name that the server's certificate must have.");
@@ -43,7 +46,7 @@ internal static class ApiOptions
     private static readonly General _noColor = new("--no-color", "NOMAD_CLI_NO_COLOR", null, "Prints plain text on a terminal.");
 
     private static readonly General _forceColor = new(
-        "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Keeps colours in a file or a pipe.");
+        "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Uses colours even in a file or a pipe.");
 
     /// <summary>Adds the options to a command, and returns the command.</summary>
     /// <remarks>
@@ -137,7 +140,7 @@ internal static class ApiOptions
         public Option Create()
         {
             Option option = ValueName is null ? new Option<bool>(Option) : new Option<string?>(Option) { HelpName = ValueName };
-            option.Description = $"{Description} Without it {Variable} counts.";
+            option.Description = $"{Description} Overrides {Variable}.";
             return option;
         }
 

@@ -8,28 +8,28 @@ internal static class AutopilotCommand
 {
     private static readonly Option<string?> _table = new("--table")
     {
-        Description = $"What is asked: {string.Join("; ", EvaluationTable.All.Select(table => $"{table.Name} ({table.What})"))}.",
+        Description =
+            $"What to evaluate: {string.Join("; ", EvaluationTable.All.Select(table => $"{table.Name} ({table.What})"))}.",
         HelpName = "NAME",
     };
 
     private static readonly Option<string?> _input = new("--input")
     {
-        Description = "A file of inputs instead of the standard input.",
+        Description = "A file to read instead of standard input.",
         HelpName = "FILE",
     };
 
     /// <summary>Creates the command.</summary>
-    public static Command Create(Terminal terminal) => new("autopilot", "Asks what autopilot would do, without a cluster.")
+    public static Command Create(Terminal terminal) => new("autopilot", "Shows what autopilot would do, without a cluster.")
     {
         Evaluate(terminal),
     };
 
     private static Command Evaluate(Terminal terminal)
     {
-        const string Description = "Answers questions to autopilot: reads one JSON object a line, writes one JSON object a "
-            + "line.\n\n"
-            + "A line that is wrong is answered by {\"error\":...}, and makes the command end with 1. "
-            + "What goes in and comes out: docs/AUTOPILOT.md.\n\n"
+        const string Description = "Evaluates autopilot's rules: reads and writes one JSON object per line.\n\n"
+            + "An invalid line is answered with {\"error\":...}, and the exit code is then 1. docs/AUTOPILOT.md describes the "
+            + "input and output.\n\n"
             + "Example:\n"
             + "  echo '{\"voters\":5,\"healthy_voters\":4}' | raftsim autopilot evaluate --table failure-tolerance\n"
             + "  {\"failure_tolerance\":1,\"quorum\":3}";

@@ -15,16 +15,18 @@ internal static class AutopilotConfigCommands
     private static readonly Field[] _fields =
     [
         new("CleanupDeadServers", "cleanup-dead-servers", Kind.Flag, "Whether dead servers are removed."),
-        new("LastContactThreshold", "last-contact-threshold", Kind.Duration, "After which silence a server is unhealthy."),
+        new("LastContactThreshold", "last-contact-threshold", Kind.Duration,
+            "Maximum time without leader contact before a server is unhealthy."),
         new("MaxTrailingLogs", "max-trailing-logs", Kind.Count, "How many entries a healthy server may be behind."),
-        new("MinQuorum", "min-quorum", Kind.Count, "How many voters are always left."),
-        new("ServerStabilizationTime", "server-stabilization-time", Kind.Duration, "How long a new server has to be healthy."),
+        new("MinQuorum", "min-quorum", Kind.Count, "Minimum number of voters that dead server cleanup leaves."),
+        new("ServerStabilizationTime", "server-stabilization-time", Kind.Duration,
+            "How long a server must be healthy before it is promoted."),
         new("EnableRedundancyZones", "enable-redundancy-zones", Kind.Flag, "Whether each zone has one voter."),
-        new("DisableUpgradeMigration", "disable-upgrade-migration", Kind.Flag, "Whether newer servers replace no older ones."),
-        new("EnableCustomUpgrades", "enable-custom-upgrades", Kind.Flag, "Whether versions are those of a tag."),
+        new("DisableUpgradeMigration", "disable-upgrade-migration", Kind.Flag, "Whether upgrade migration is disabled."),
+        new("EnableCustomUpgrades", "enable-custom-upgrades", Kind.Flag, "Whether upgrades use the servers' custom versions."),
     ];
 
-    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's answer, one JSON object.");
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");
 
     /// <summary>An option for each setting, with the name of the setting.</summary>
     public static IEnumerable<(string Name, Option<string?> Option)> Options =>

@@ -29,7 +29,7 @@ internal static class AutopilotHealthCommand
     public static Command Create(Terminal terminal)
     {
         Command command = ApiOptions.AddTo(new Command(
-            "health", "Prints the health of the cluster. Ends with 1 if it is not healthy.\n\n"
+            "health", "Prints the health of the cluster. Exits with 1 if it is not healthy.\n\n"
                 + "Examples:\n"
                 + "  raftsim operator autopilot health\n"
                 + "  raftsim operator autopilot health -json") { _json });
@@ -41,9 +41,7 @@ internal static class AutopilotHealthCommand
     public static Command State(Terminal terminal)
     {
         Command command = ApiOptions.AddTo(new Command(
-            "state", "Prints the whole state of the autopilot as JSON.\n\n"
-                + "Example:\n"
-                + "  raftsim operator autopilot state"));
+            "state", "Prints the full autopilot state as JSON.\n\nExample:\n  raftsim operator autopilot state"));
         command.SetAction(async (parsed, cancellation) =>
         {
             using OperatorClient client = ApiOptions.Connect(parsed, terminal);

@@ -42,7 +42,7 @@ internal static class CampaignEnd
             : [];
         if (never.Count > 0)
         {
-            tell($"FAILED: never struck in any of these worlds: {Join(never.Select(FaultCounts.NameOf))}");
+            tell($"FAILED: faults that never occurred in any of these worlds: {Join(never.Select(FaultCounts.NameOf))}");
         }
 
         // The same holds for a state that none of a very large number of worlds has reached.
@@ -51,7 +51,7 @@ internal static class CampaignEnd
             : [];
         if (owed.Count > 0)
         {
-            tell($"FAILED: never reached in any of these worlds: {Join(owed.Select(StatesReached.NameOf))}");
+            tell($"FAILED: states that were never reached in any of these worlds: {Join(owed.Select(StatesReached.NameOf))}");
         }
 
         string[] breaches = [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
@@ -70,8 +70,8 @@ internal static class CampaignEnd
         {
             output.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{campaign.Unrecoverable} of {campaign.Worlds} worlds lost more disks than a cluster can do without, ")
-                + "and were not asked to recover");
+                $"{campaign.Unrecoverable} of {campaign.Worlds} worlds lost more disks than a cluster can tolerate, ")
+                + "so their recovery was not checked");
         }
     }
 

@@ -48,7 +48,7 @@ internal static class CampaignReport
         if (campaign.Failures.Count == 0 && rest == 0)
         {
             VerdictText.Print(terminal, string.Create(
-                CultureInfo.InvariantCulture, $"passed: no promise was broken in {campaign.Worlds} worlds"));
+                CultureInfo.InvariantCulture, $"passed: no violations in {campaign.Worlds} worlds"));
         }
 
         return campaign.Failures.Count > 0 ? 1 : rest;
@@ -69,7 +69,7 @@ internal static class CampaignReport
         {
             terminal.Out.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"seed {failure.Seed} FAILED after {failure.Time}: {failure.Checker}: {failure.Explanation}"));
+                $"seed {failure.Seed} FAILED after {failure.Time.Rounded()}: {failure.Checker}: {failure.Explanation}"));
             terminal.Out.WriteLine($"replay: {failure.ReplayCommand}");
         }
     }

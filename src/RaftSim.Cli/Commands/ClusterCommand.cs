@@ -15,9 +15,9 @@ internal static class ClusterCommand
     /// <summary>Makes it.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new(Name, "Runs a cluster of real servers in this process, each with its own ports and folder, "
-            + "until Ctrl+C. Started again with the same folder, it continues.\n\n"
-            + "In a terminal, keys kill, start, pause and cut off servers, add one, and move leadership. A digit selects a "
+        Command command = new(Name, "Runs a cluster of real servers in this process, each with its own ports and folder, until "
+            + "Ctrl+C. When restarted with the same folder, it keeps its data.\n\n"
+            + "In a terminal, keys kill, start, pause and cut off servers, add one, and transfer leadership. A digit selects a "
             + "server, and the last line lists the keys that act on it.\n\n"
             + "Examples:\n"
             + "  raftsim cluster --servers 5\n"

@@ -128,7 +128,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
         }
         else if (char.IsAsciiLetterOrDigit(key))
         {
-            _notice = $"The key {key} does nothing now: {row.Name} is {row.Word}.";
+            _notice = $"The key {key} has no effect now: {row.Name} is {row.Word}.";
         }
     }
 

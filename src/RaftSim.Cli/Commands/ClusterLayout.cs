@@ -48,14 +48,15 @@ internal sealed record ClusterLayout(
         if (values.TextOrNull(KnownSettings.Servers) is not null && servers != stored.Count && servers != stored.FormedBy)
         {
             throw values.Wrong(KnownSettings.Servers,
-                $"the folder {folder} holds a cluster of {stored.Count}; give that number, or another --data-dir");
+                $"the folder {folder} contains a cluster of {stored.Count}; use that number, or another --data-dir");
         }
 
         bool asksForOtherPorts = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null
             && !Of(stored.FormedBy, basePort).Raft.SequenceEqual(stored.Raft.Take(stored.FormedBy), StringComparer.Ordinal);
         return asksForOtherPorts
             ? throw values.Wrong(KnownSettings.BasePort,
-                $"the cluster in the folder {folder} is at {stored.Raft[0]} and so on; leave it out, or give another --data-dir")
+                $"the cluster in the folder {folder} uses addresses starting at {stored.Raft[0]}; omit this option, "
+                + "or use another --data-dir")
             : stored;
     }
 
@@ -119,6 +120,6 @@ internal sealed record ClusterLayout(
             // Told below, like everything else that is wrong with it.
         }
 
-        throw new UsageException($"{path}: is damaged; it must hold the HTTP and Raft addresses of 1 to 9 servers");
+        throw new UsageException($"{path}: is damaged; it must contain the HTTP and Raft addresses of 1 to 9 servers");
     }
 }

@@ -159,11 +159,11 @@ internal sealed class ClusterRun : IAsyncDisposable
     private void Acted(LocalServer server, LabAction action) => Events.Add(server.Name, action switch
     {
         LabAction.Kill => "was killed",
-        LabAction.Start => "was started again",
+        LabAction.Start => "was restarted",
         LabAction.Pause => "was paused",
         LabAction.Resume => "was resumed",
         LabAction.CutOff => "was cut off from the others",
         LabAction.Reconnect => "was reconnected",
-        _ => "was asked to lead",
+        _ => "was asked to become the leader",
     });
 }

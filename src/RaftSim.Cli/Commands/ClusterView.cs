@@ -73,7 +73,7 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
             {
                 (null, _) => "no leader",
                 (_, null) when explanation.Servers.Count == 0 => explanation.Problem,
-                (_, null) => server.State == LocalServerState.Stopped ? "no member" : "waits to be let in",
+                (_, null) => server.State == LocalServerState.Stopped ? "not a member" : "waiting to be admitted",
                 _ => TextOf(known),
             };
             return new ServerRow(

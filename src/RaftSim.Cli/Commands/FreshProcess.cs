@@ -24,16 +24,18 @@ internal static class FreshProcess
         {
             if (Run(request.Describe(failure.Seed).Split(' '), silence, time) is not (int exit, string last))
             {
-                return $"NOT SEEN AGAIN in a fresh process, which said nothing for {silence}: the simulator is at fault, too";
+                return $"NOT REPRODUCED in a fresh process, which printed nothing for {silence}: this is "
+                    + "also a bug in the simulator";
             }
 
             return exit == 1 && string.Equals(last, $"trace {failure.TraceHash:x32}", StringComparison.Ordinal)
-                ? "seen again in a fresh process"
-                : $"NOT SEEN AGAIN in a fresh process, which ended with {exit} and \"{last}\": the simulator is at fault, too";
+                ? "reproduced in a fresh process"
+                : $"NOT REPRODUCED in a fresh process, which exited with {exit} after \"{last}\": this is "
+                    + "also a bug in the simulator";
         }
         catch (Exception e) when (e is System.ComponentModel.Win32Exception or InvalidOperationException or IOException)
         {
-            return $"not looked at again in a fresh process, which cannot be started: {e.Message}";
+            return $"not rerun in a fresh process, which cannot be started: {e.Message}";
         }
     }
 

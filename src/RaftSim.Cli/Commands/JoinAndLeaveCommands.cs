@@ -21,25 +21,22 @@ internal static class JoinAndLeaveCommands
     };
 
     private static readonly Option<bool> _prune =
-        ApiOptions.Flag("prune", "Accepted as Nomad's command accepts it, and without an effect.");
+        ApiOptions.Flag("prune", "Has no effect; accepted for compatibility with Nomad.");
 
     /// <summary>Creates the commands.</summary>
     public static IEnumerable<Command> Create(Terminal terminal)
     {
         Command join = ApiOptions.AddTo(new Command(
-            "join", "Brings the asked server and those at the addresses together in one cluster.\n\n"
-                + "Examples:\n"
-                + "  raftsim server join 127.0.0.1:4677") { _addresses });
+            "join", "Joins the target server and the servers at the given addresses into one cluster.\n\nExamples:\n  raftsim "
+                + "server join 127.0.0.1:4677") { _addresses });
         join.SetAction((parsed, cancellation) => JoinAsync(parsed, terminal, cancellation));
         Command force = ApiOptions.AddTo(new Command(
-            "force-leave", "Takes a failed server out of the cluster.\n\n"
-                + "Examples:\n"
-                + "  raftsim server force-leave s4") { _node, _prune });
+            "force-leave",
+                "Removes a failed server from the cluster.\n\nExamples:\n  raftsim server force-leave s4") { _node, _prune });
         force.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
         Command leave = ApiOptions.AddTo(new Command(
-            "leave", "Lets the asked server leave its cluster for good, and stop.\n\n"
-                + "Examples:\n"
-                + "  raftsim server leave --address http://127.0.0.1:4676"));
+            "leave", "Makes the target server leave its cluster permanently and stop.\n\nExamples:\n  raftsim server leave "
+                + "--address http://127.0.0.1:4676"));
         leave.SetAction((parsed, cancellation) => LeaveAsync(parsed, terminal, cancellation));
         return [join, force, leave];
     }

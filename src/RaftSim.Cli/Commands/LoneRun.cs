@@ -38,7 +38,7 @@ internal static class LoneRun
             if (interruption.IsCancellationRequested && !isWaiting)
             {
                 isWaiting = true;
-                terminal.Error.WriteLine("interrupted: the run ends behind the step under way; once more ends it at once");
+                terminal.Error.WriteLine("interrupted: stopping after the current step; interrupt again to stop immediately");
             }
 
             if (terminal.Time.GetElapsedTime(toldAt) >= _tellEvery)
@@ -46,7 +46,8 @@ internal static class LoneRun
                 toldAt = terminal.Time.GetTimestamp();
                 terminal.Error.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"seed {world.Seed}: {worker.Now} simulated in {terminal.Time.GetElapsedTime(startedAt).TotalSeconds:F0} s"));
+                    $"seed {world.Seed}: {worker.Now.Rounded()} simulated in "
+                    + $"{terminal.Time.GetElapsedTime(startedAt).TotalSeconds:F0} s"));
             }
         }
 

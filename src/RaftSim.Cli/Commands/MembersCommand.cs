@@ -15,11 +15,11 @@ internal static class MembersCommand
 
     private static readonly Option<bool> _verbose = new("--verbose", "--detailed")
     {
-        Description = "Prints the protocol and the tags, too.",
+        Description = "Also prints the protocol and the tags.",
         Arity = ArgumentArity.Zero,
     };
 
-    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's answer, one JSON object.");
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)

@@ -12,18 +12,18 @@ internal static class MergeCommand
     {
         Argument<string[]> files = new("FILES")
         {
-            Description = "What simulate --results has written.",
+            Description = "Files written by simulate --results.",
             Arity = ArgumentArity.OneOrMore,
         };
-        Option<string?> results = new("--results") { Description = "Writes them to one file, too.", HelpName = "FILE" };
+        Option<string?> results = new("--results") { Description =
+            "Also writes the merged results to a file.", HelpName = "FILE" };
         Option<string[]> require = new("--require")
         {
-            Description = "How long things may take at most in all worlds together, such as 'commands p99 <= 200ms'. Can be "
-                + "repeated.",
+            Description = "A time limit over all worlds together, such as 'commands p99 <= 200ms'. Can be repeated.",
             HelpName = "BOUND",
         };
-        Command command = new("merge", "Joins the results of several runs of simulate --results into one report, the same as if "
-            + "one process had run all their seeds.\n\n"
+        Command command = new("merge", "Merges the results of several runs of simulate --results into one report, the same as "
+            + "if one process had run all their seeds.\n\n"
             + "Example:\n"
             + "  raftsim simulate merge shard-*.json") { files, results, require };
         command.SetAction(parsed =>

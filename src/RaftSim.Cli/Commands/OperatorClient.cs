@@ -181,7 +181,7 @@ internal sealed class OperatorClient : IDisposable
         HttpMethod method, string path, string failure, CancellationToken cancellation, params string[] lists)
     {
         JsonObject answer = await AskJsonAsync(method, path, null, failure, cancellation) as JsonObject
-            ?? throw OtherAnswer(failure, "it is no object");
+            ?? throw OtherAnswer(failure, "it is not an object");
         string? wrong = Array.Find(
             lists, name => answer[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
         return wrong is null ? answer : throw OtherAnswer(failure, $"it has no list of {wrong}");
@@ -219,7 +219,7 @@ internal sealed class OperatorClient : IDisposable
     }
 
     private UsageException OtherAnswer(string failure, string reason) =>
-        UsageException.Whole($"{failure}{Address} gives another answer than servers of this program: {reason}");
+        UsageException.Whole($"{failure}{Address} did not respond like a RaftSim server: {reason}");
 
     private string? WhyNoAnswer(Exception failure, CancellationToken cancellation) => failure switch
     {

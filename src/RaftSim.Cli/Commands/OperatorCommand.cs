@@ -7,14 +7,14 @@ namespace RaftSim.Cli.Commands;
 /// <summary><c>raftsim operator</c>: sends requests to a running cluster through its HTTP API.</summary>
 internal static class OperatorCommand
 {
-    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's answer, one JSON object.");
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");
 
     /// <summary>Creates the command.</summary>
-    public static Command Create(Terminal terminal) => new("operator", "Asks a running cluster.")
+    public static Command Create(Terminal terminal) => new("operator", "Inspects and manages a running cluster.")
     {
         RaftPeerCommands.Create(terminal),
         SnapshotCommands.Create(terminal),
-        new Command("autopilot", "What concerns the autopilot.")
+        new Command("autopilot", "Inspects and configures autopilot.")
         {
             Explain(terminal),
             AutopilotHealthCommand.Create(terminal),
@@ -26,8 +26,8 @@ internal static class OperatorCommand
 
     private static Command Explain(Terminal terminal)
     {
-        Command command = ApiOptions.AddTo(new("explain", "Says how the autopilot sees every server and why, what it is to do "
-            + "next or does not do, and what it has done so far. Any server passes the question on to the leader.\n\n"
+        Command command = ApiOptions.AddTo(new("explain", "Explains each server's health, what autopilot will or will not do "
+            + "next, and what it has done so far. Any server forwards the request to the leader.\n\n"
             + "Example:\n"
             + "  raftsim operator autopilot explain") { _json });
         command.SetAction((parsed, cancellation) => ExplainAsync(
@@ -53,7 +53,7 @@ internal static class OperatorCommand
         }
         catch (JsonException e)
         {
-            throw new UsageException($"{client.Address} gives another answer than servers of this program: {e.Message}", e);
+            throw new UsageException($"{client.Address} did not respond like a RaftSim server: {e.Message}", e);
         }
     }
 }

@@ -11,9 +11,10 @@ namespace RaftSim.Cli.Commands;
 internal static class RaftPeerCommands
 {
     private static readonly string[] _titles = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
-    private static readonly Option<bool> _stale = ApiOptions.Flag("stale", "Asks the server itself, even without a leader.");
+    private static readonly Option<bool> _stale = ApiOptions.Flag("stale", "Reads the server's own copy, even without a leader.");
     private static readonly Option<string?> _id = ApiOptions.Value("peer-id", "ID", "The id of the server.");
-    private static readonly Option<string?> _address = ApiOptions.Value("peer-address", "HOST:PORT", "Its Raft address.");
+    private static readonly Option<string?> _address = ApiOptions.Value("peer-address", "HOST:PORT",
+        "The Raft address of the server.");
 
     /// <summary>Creates the commands.</summary>
     public static Command Create(Terminal terminal)
@@ -30,11 +31,10 @@ internal static class RaftPeerCommands
                 + "  raftsim operator raft remove-peer -peer-id=e349749b-3303-3ddf-959c-b5885a0e1f6e") { _id });
         remove.SetAction((parsed, cancellation) => RemoveAsync(parsed, terminal, cancellation));
         Command transfer = ApiOptions.AddTo(
-            new Command("transfer-leadership", "Moves leadership to another server.\n\n"
-                + "Example:\n"
-                + "  raftsim operator raft transfer-leadership -peer-address=127.0.0.1:4657") { _id, _address });
+            new Command("transfer-leadership", "Transfers leadership to another server.\n\nExample:\n  raftsim operator raft "
+                + "transfer-leadership -peer-address=127.0.0.1:4657") { _id, _address });
         transfer.SetAction((parsed, cancellation) => TransferAsync(parsed, terminal, cancellation));
-        return new Command("raft", "The servers of the Raft configuration.") { list, remove, transfer };
+        return new Command("raft", "Inspects and changes the Raft configuration.") { list, remove, transfer };
     }
 
     private static async Task<int> ListAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)

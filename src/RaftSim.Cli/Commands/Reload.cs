@@ -30,7 +30,7 @@ internal sealed class Reload
     {
         lock (_reading)
         {
-            _read = () => events.Add(name, $"got SIGHUP: {Read(certificates, access)}");
+            _read = () => events.Add(name, $"received SIGHUP: {Read(certificates, access)}");
             if (_isWanted)
             {
                 _read();
@@ -43,15 +43,15 @@ internal sealed class Reload
         List<string> results = [];
         if (certificates is not null)
         {
-            results.Add(certificates.Reload() ? "read the certificates again" : "keeps the previous certificates");
+            results.Add(certificates.Reload() ? "reloaded the certificates" : "kept the previous certificates");
         }
 
         if (access.IsGiven)
         {
-            results.Add(access.Reload() ? "read the access file again" : "keeps the previous access file");
+            results.Add(access.Reload() ? "reloaded the access file" : "kept the previous access file");
         }
 
-        return results.Count > 0 ? string.Join(", ", results) : "has no certificates and no access file to read again";
+        return results.Count > 0 ? string.Join(", ", results) : "has no certificates and no access file to reload";
     }
 
     private void Run()

@@ -126,7 +126,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
                 {
                     toldAt = terminal.Time.GetTimestamp();
                     string seeds = string.Join(' ', UnderWay);
-                    terminal.Error.WriteLine(Progress() + (seeds.Length == 0 ? "" : $", under way: {seeds}"));
+                    terminal.Error.WriteLine(Progress() + (seeds.Length == 0 ? "" : $", running: {seeds}"));
                 }
             });
         }
@@ -145,7 +145,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
                 {
                     bar.Value = Campaign.Worlds;
                     bar.Description = UnderWay is [ulong first, ..]
-                        ? string.Create(CultureInfo.InvariantCulture, $"{Pace()}, from seed {first} on")
+                        ? string.Create(CultureInfo.InvariantCulture, $"{Pace()}, starting at seed {first}")
                         : Pace();
                 });
             });
@@ -185,7 +185,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
 
         // A Ctrl+C also ends the fresh process.
         output.WriteLine(terminal.CatchInterruption().IsCancellationRequested
-            ? "not looked at again in a fresh process: interrupted"
+            ? "not rerun in a fresh process: interrupted"
             : confirmed);
         ShrinkFolder.Fill(request, request.Scenario(failure), failure, terminal);
         using (TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal))

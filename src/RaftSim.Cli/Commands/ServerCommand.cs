@@ -19,12 +19,12 @@ internal static class ServerCommand
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new(Name, "Runs one server, until Ctrl+C. Give every server the same --peers: once all of them "
-            + "have met, they form the cluster. Or add a server to a running cluster with --join.\n\n"
+        Command command = new(Name, "Runs one server, until Ctrl+C. Give every server the same --peers: once they have all "
+            + "reached each other, they form the cluster. Or add a server to a running cluster with --join.\n\n"
             + "Examples:\n"
             + "  raftsim server --name s1 --ephemeral\n"
-            + "  raftsim server --name s1 --data-dir s1 --http 127.0.0.1:4646 --rpc 127.0.0.1:4647 "
-            + "--peers s1=127.0.0.1:4647,s2=127.0.0.1:4657,s3=127.0.0.1:4667\n"
+            + "  raftsim server --name s1 --data-dir s1 --http 127.0.0.1:4646 --rpc 127.0.0.1:4647 --peers "
+            + "s1=127.0.0.1:4647,s2=127.0.0.1:4657,s3=127.0.0.1:4667\n"
             + "  raftsim server --name s4 --data-dir s4 --http 127.0.0.1:4676 --rpc 127.0.0.1:4677 --join 127.0.0.1:4647");
         command.Add(MembersCommand.Create(terminal));
         foreach (Command other in JoinAndLeaveCommands.Create(terminal))

@@ -42,12 +42,12 @@ internal static class ShrinkFolder
         CancellationToken interruption = terminal.CatchInterruption();
         if (interruption.IsCancellationRequested)
         {
-            terminal.Error.WriteLine("interrupted: nothing is shrunk");
+            terminal.Error.WriteLine("interrupted: shrinking was skipped");
             return;
         }
 
         using CancellationTokenRegistration told = interruption.Register(
-            () => terminal.Error.WriteLine("interrupted: what is left by now is written; once more ends at once"));
+            () => terminal.Error.WriteLine("interrupted: writing the smallest run so far; interrupt again to stop immediately"));
         long startedAt = terminal.Time.GetTimestamp();
         ShrunkRun? left = result.Violation is null
             ? null
@@ -58,7 +58,7 @@ internal static class ShrinkFolder
             }.Shrink();
         if (left is null)
         {
-            terminal.Out.WriteLine("nothing to shrink: no promise was broken");
+            terminal.Out.WriteLine("nothing to shrink: the run has no violation");
             return;
         }
 
@@ -88,8 +88,8 @@ internal static class ShrinkFolder
                 toldAt = terminal.Time.GetTimestamp();
                 terminal.Error.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"shrinking: {progress.Runs} runs, {progress.Decisions} decisions left, {progress.Duration} of virtual time; "
-                    + $"{Seconds(terminal, startedAt)}"));
+                    $"shrinking: {progress.Runs} runs, {progress.Decisions} decisions left, {progress.Duration.Rounded()} of "
+                    + $"virtual time; {Seconds(terminal, startedAt)}"));
             }
         };
     }

@@ -130,7 +130,7 @@ internal sealed record SimulateArguments(
                 && !Twice && Require.Count == 0 && Hashes is null && Shard is null && Results is null;
             error = isAlone
                 ? ""
-                : $"--scenario {Scenario}: the file says all; of the other options only --trace, --html and --shrink go with it";
+                : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html and --shrink can be used with it";
             return isAlone;
         }
 
@@ -146,8 +146,8 @@ internal sealed record SimulateArguments(
     {
         if (Shard is not null && Require.Count > 0)
         {
-            error = $"--require {Require[0]}: does not go with --shard, which runs only some of the seeds: "
-                + "give it to 'simulate merge'";
+            error = $"--require {Require[0]}: cannot be used with --shard, which runs only some of the seeds: "
+                + "pass it to 'simulate merge'";
             return false;
         }
 
@@ -177,13 +177,13 @@ internal sealed record SimulateArguments(
         error = "";
         if ((Seed is null) == (Seeds is null))
         {
-            error = "give one of --seed N, --seeds A..B and --scenario FILE";
+            error = "specify one of --seed N, --seeds A..B and --scenario FILE";
             return false;
         }
 
         if (Seeds is not null && Trace is not null)
         {
-            error = $"--trace {Trace}: goes with --seed only";
+            error = $"--trace {Trace}: can be used only with --seed";
             return false;
         }
 
@@ -191,14 +191,14 @@ internal sealed record SimulateArguments(
         {
             if (Seeds is null && value is not null)
             {
-                error = $"{option} {value}: goes with --seeds only";
+                error = $"{option} {value}: can be used only with --seeds";
                 return false;
             }
         }
 
         if (Seeds is not null && Html is not null && Shrink is null)
         {
-            error = $"--html {Html}: goes with --seed and --scenario; with --seeds only beside --shrink, for the seed that fails";
+            error = $"--html {Html}: requires --seed or --scenario, or --seeds with --shrink for the failing seed";
             return false;
         }
 
@@ -223,12 +223,12 @@ internal sealed record SimulateArguments(
             || !TryReadSeed(parts[1], out ulong count)
             || index >= count)
         {
-            error = $"--shard {Shard}: must be I/N, the share and how many there are, counted from 0, such as 0/8 to 7/8";
+            error = $"--shard {Shard}: must be I/N, the shard number (from 0) and the number of shards, such as 0/8 to 7/8";
             return false;
         }
 
         UInt128 seeds = (UInt128)(request.Last - request.First) + 1;
-        error = seeds >= count ? "" : $"--shard {Shard}: {seeds} seeds are too few for {count} shares";
+        error = seeds >= count ? "" : $"--shard {Shard}: {seeds} seeds are too few for {count} shards";
         request = request with
         {
             First = (ulong)(request.First + StartOf(index)),

@@ -26,27 +26,28 @@ public static class SimulateCommand
 
     private static readonly Option<string?> _servers = new("--servers")
     {
-        Description = "How many servers, 1 to 1000. Default: by the seed, mostly 3 to 5.",
+        Description = "How many servers, 1 to 1000. Default: chosen by the seed, mostly 3 to 5.",
         HelpName = "N",
     };
 
     private static readonly Option<string?> _zones = new("--zones")
     {
-        Description = "How many redundancy zones the servers have, 0 to 100, with read replicas and newcomers by the seed; 0: "
-            + "none of that. Default: by the seed.",
+        Description = "How many redundancy zones the servers have, 0 to 100, with read replicas and late-joining servers chosen "
+            + "by the seed; 0 disables all three. Default: chosen by the seed.",
         HelpName = "N",
     };
 
     private static readonly Option<string?> _duration = new("--duration")
     {
-        Description = "How long faults strike, in virtual time, such as 90s or 10m; the world then has to recover. Default: 60s.",
+        Description =
+            "How long faults are injected, in virtual time, such as 90s or 10m; the world then has to recover. Default: 60s.",
         HelpName = "TIME",
     };
 
     private static readonly Option<string?> _faults = new("--faults")
     {
-        Description = "What goes wrong: all (default), none, or names separated by commas, such as drop,crash,partition. "
-            + $"There are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
+        Description = "The faults to inject: all (default), none, or names separated by commas, such as drop,crash,partition. "
+            + $"The faults are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
         HelpName = "LIST",
     };
 
@@ -58,53 +59,53 @@ public static class SimulateCommand
 
     private static readonly Option<string?> _html = new("--html")
     {
-        Description = "Writes a page that shows the run on a time line: roles, messages, faults, requests. One file for any "
-            + "browser. With --seed or --scenario; with --seeds and --shrink it is of the seed that fails.",
+        Description = "Writes a page that shows the run on a timeline: roles, messages, faults, requests. It is a single HTML "
+            + "file. Use with --seed or --scenario; with --seeds and --shrink it shows the failing seed.",
         HelpName = "FILE",
     };
 
     private static readonly Option<bool> _twice = new("--twice")
     {
-        Description = "Runs every world a second time, in the same process, and fails when that is not the same run.",
+        Description = "Runs every world a second time, in the same process, and fails if the two runs differ.",
     };
 
     private static readonly Option<string[]> _require = new("--require")
     {
-        Description = "How long things may take at most, such as 'commands p99 <= 200ms', 'failovers max <= 5s' or "
-            + "'standstill max <= 5s'; of a range all worlds together. Can be repeated.",
+        Description = "A time limit, such as 'commands p99 <= 200ms', 'failovers max <= 5s' or 'standstill max <= 5s'; with "
+            + "--seeds it applies to all worlds together. Can be repeated.",
         HelpName = "BOUND",
     };
 
     private static readonly Option<string?> _hashes = new("--hashes")
     {
-        Description = "Writes the trace hash of every seed to a file, a line each, for comparison with another build. Only with "
-            + "--seeds.",
+        Description =
+            "Writes the trace hash of every seed to a file, one per line, for comparison with another build. Only with --seeds.",
         HelpName = "FILE",
     };
 
     private static readonly Option<string?> _shard = new("--shard")
     {
-        Description = "Runs one of N shares of --seeds; I counts from 0, as the indexes of Kubernetes' and Nomad's jobs do.",
+        Description = "Runs shard I of N of --seeds; I starts at 0, like the job indexes of Kubernetes and Nomad.",
         HelpName = "I/N",
     };
 
     private static readonly Option<string?> _results = new("--results")
     {
-        Description = "Writes what the seeds of --seeds have shown to a file for 'simulate merge', and does not stop at a "
-            + "failure: the file has them all.",
+        Description = "Writes the results of --seeds to a file for 'simulate merge'. Does not stop at a failure: the "
+            + "file records all failures.",
         HelpName = "FILE",
     };
 
     private static readonly Option<string?> _scenario = new("--scenario")
     {
-        Description = "Runs what a file says, line by line: which world, what happens to it, what must be so (docs/WHAT_IF.md).",
+        Description = "Runs a scenario file, which defines the world, the events and the expectations (docs/WHAT_IF.md).",
         HelpName = "FILE",
     };
 
     private static readonly Option<string?> _shrink = new("--shrink")
     {
-        Description = "Reduces a failing run to the few decisions that matter, and writes them to a folder: as a scenario, a "
-            + "C# test, a trace and a page as of --html.",
+        Description = "Reduces a failing run to the few decisions that matter, and writes them to a folder: as a scenario, a C# "
+            + "test, a trace and a timeline page.",
         HelpName = "FOLDER",
     };
 
@@ -218,8 +219,8 @@ public static class SimulateCommand
         {
             page?.WriteSoFar(lone.World.Result);
             terminal.Out.WriteLine(lone.World.Result.Figures);
-            terminal.Error.WriteLine($"interrupted after {running.Now} of virtual time"
-                + (running == lone.World ? ": the run is not whole" : " of the second run, which is not whole"));
+            terminal.Error.WriteLine($"interrupted after {running.Now.Rounded()} of virtual time"
+                + (running == lone.World ? ": the run is incomplete" : " of the second run, which is incomplete"));
             return 1;
         }
 

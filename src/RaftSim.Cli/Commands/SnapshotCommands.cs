@@ -13,9 +13,9 @@ internal static class SnapshotCommands
 {
     private const string Path = "/v1/operator/snapshot";
     private static readonly Option<bool> _stale = ApiOptions.Flag(
-        "stale", "Saves the state of the asked server itself, even without a leader.");
+        "stale", "Saves the target server's own state, even without a leader.");
 
-    private static readonly Option<bool> _redact = ApiOptions.Flag("redact", "Has no effect: the state holds no keys.");
+    private static readonly Option<bool> _redact = ApiOptions.Flag("redact", "Has no effect: the state contains no keys.");
 
     private static readonly Argument<string[]> _file = new("file") { Arity = ArgumentArity.ZeroOrMore, HelpName = "FILE" };
 
@@ -27,7 +27,7 @@ internal static class SnapshotCommands
             _file, _stale, _redact,
         });
         save.SetAction((parsed, cancellation) => SaveAsync(parsed, terminal, cancellation));
-        Command restore = ApiOptions.AddTo(new Command("restore", "Replaces the replicated state of a cluster by a saved one.")
+        Command restore = ApiOptions.AddTo(new Command("restore", "Replaces the replicated state of a cluster with a saved one.")
         {
             _file,
         });

@@ -15,7 +15,7 @@ internal static class SnapshotInspection
     /// <summary>Creates the command.</summary>
     public static Command Create(Argument<string[]> file, Terminal terminal)
     {
-        Command command = new("inspect", "Shows what a saved state holds, without asking a server.") { file, _json };
+        Command command = new("inspect", "Shows the contents of a saved state, without contacting a server.") { file, _json };
         command.SetAction((parsed, cancellation) => InspectAsync(parsed, terminal, cancellation));
         return command;
     }

@@ -13,7 +13,7 @@ internal static class StorageCommand
 
     private static readonly Option<string?> _entries = new("--entries")
     {
-        Description = "Lists the entries of the log from index A to index B, too.",
+        Description = "Also lists the log entries from index A to index B.",
         HelpName = "A..B",
     };
 
@@ -25,29 +25,28 @@ internal static class StorageCommand
 
     private static readonly Option<string?> _peers = new("--peers")
     {
-        Description = "NAME=IP:PORT,… (or IP:PORT,…): the Raft addresses of the servers that go on, this one included. "
-            + "Servers are told by address; names are for people.",
+        Description = "NAME=IP:PORT,… (or IP:PORT,…): the Raft addresses of the remaining servers, including this one. Servers "
+            + "are identified by address; the names are only labels.",
         HelpName = "LIST",
     };
 
     private static readonly Option<bool> _yes = new("--yes")
     {
-        Description = "Does not ask.",
+        Description = "Does not ask for confirmation.",
         Arity = ArgumentArity.Zero,
     };
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal) => new(
-        "storage", "Looks at the data folder of a stopped server, checks it, or gives it a new membership.")
+        "storage", "Inspects, verifies or recovers the data folder of a stopped server.")
     {
         Inspect(terminal), Verify(terminal), Recover(terminal),
     };
 
     private static Command Inspect(Terminal terminal)
     {
-        Command command = new("inspect", "Says what is in a data folder. Writes nothing.\n\n"
-            + "Example:\n"
-            + "  raftsim storage inspect --data-dir raftsim-data/s1 --entries 1..10") { _folder, _entries, _json };
+        Command command = new("inspect", "Shows the contents of a data folder. Writes nothing.\n\nExample:\n  raftsim storage "
+            + "inspect --data-dir raftsim-data/s1 --entries 1..10") { _folder, _entries, _json };
         command.SetAction(parsed => StorageInspection.Run(
             new StoredLog(terminal, parsed.GetValue(_folder)),
             parsed.GetValue(_entries),
@@ -58,8 +57,8 @@ internal static class StorageCommand
 
     private static Command Verify(Terminal terminal)
     {
-        Command command = new("verify", "Reads all of a data folder and checks it as a server does at its start, and "
-            + "every entry besides. Writes nothing.\n\n"
+        Command command = new("verify", "Runs a server's startup checks on a data folder, and also checks every entry. Writes "
+            + "nothing.\n\n"
             + "Example:\n"
             + "  raftsim storage verify --data-dir raftsim-data/s1") { _folder };
         command.SetAction(parsed => StorageVerification.Run(
@@ -69,8 +68,8 @@ internal static class StorageCommand
 
     private static Command Recover(Terminal terminal)
     {
-        Command command = new("recover", "Gives a stopped server whose cluster has lost its majority for good a new "
-            + "membership. Says what that gives up, and asks before it writes.\n\n"
+        Command command = new("recover", "Replaces the membership of a stopped server after its cluster has permanently lost "
+            + "its majority. Explains the risks, and asks before it writes.\n\n"
             + "Example:\n"
             + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1=127.0.0.1:4647") { _folder, _peers, _yes };
         command.SetAction(parsed => StorageRecovery.Run(

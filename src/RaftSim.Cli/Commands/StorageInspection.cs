@@ -36,7 +36,7 @@ internal static class StorageInspection
             && first <= last
             ? (first, last)
             : throw new UsageException(
-                $"--entries \"{text}\": must be A..B, two indexes from 1, the smaller one first");
+                $"--entries \"{text}\": must be A..B, two indexes of at least 1, the smaller one first");
 
         static bool TryRead(string end, out ulong index) =>
             ulong.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out index) && index > 0;
@@ -53,7 +53,7 @@ internal static class StorageInspection
 
         throw new UsageException(state.Entries.Count == 0
             ? $"--entries \"{text}\": the log has no entries"
-            : $"--entries \"{text}\": the log has the entries {state.Entries[0].Index} to {state.Entries[^1].Index}");
+            : $"--entries \"{text}\": the log contains entries {state.Entries[0].Index} to {state.Entries[^1].Index}");
     }
 }
 

@@ -16,16 +16,16 @@ namespace RaftSim.Cli.Commands;
 internal static class StorageRecovery
 {
     private const string Price = """
-        What this gives up:
+        Risks:
           1. Entries that were acknowledged by servers that are gone, and that are not in this log, are lost.
-          2. Entries of this log that were never committed become committed, even if whoever asked for them was told
-             that they failed.
-          3. A server that is removed must never be started with its old data folder again: such servers may elect a
-             leader of their own, and then there are two (split brain), or it overwrites what the others have written.
+          2. Entries of this log that were never committed become committed, even if their callers received
+             an error.
+          3. A server that is removed must never be started with its old data folder again: such servers may elect
+             a second leader (split brain), or overwrite what the others have written.
              Empty its folder first: then it joins as a new server.
-          4. Only one server may be treated like this, the one with the longest log: the highest term of the last entry,
-             and of several with that term, the one with the highest index. Compare the lines "Last entry" of
-             `raftsim storage inspect --data-dir DIR` on all servers that are left.
+          4. Recover only one server, the one with the longest log: the highest term of the last entry,
+             and among servers with that term, the highest index. Compare the "Last entry" lines of
+             `raftsim storage inspect --data-dir DIR` on all remaining servers.
         """;
 
     /// <summary>Runs the command.</summary>
@@ -61,8 +61,8 @@ internal static class StorageRecovery
         }
 
         folder.Append(reading, plan.Batch);
-        terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the servers that go on."
-            + " To have others join them, empty their folders, and list everybody in --peers.");
+        terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
+            + "others, empty their folders and list all servers in --peers.");
         return 0;
     }
 
@@ -70,7 +70,7 @@ internal static class StorageRecovery
 
     private static bool IsConfirmed(ServerId id, Terminal terminal)
     {
-        terminal.Out.Write("Type the server's id to go on: ");
+        terminal.Out.Write("Type the server's id to continue: ");
         terminal.Out.Flush();
         string? answer = terminal.In.ReadLine();
         if (answer is null)
@@ -91,8 +91,8 @@ internal static class StorageRecovery
         }
 
         output.WriteLine($"Its log ends at entry {plan.Index.Previous}, its term is {plan.TermBefore}.");
-        output.WriteLine($"Entry {plan.Index} of term {plan.Term}, far above every election so far, is to replace the "
-            + $"membership of entry {plan.BeforeIndex}:");
+        output.WriteLine($"Entry {plan.Index} of term {plan.Term}, far higher than any term so far, will replace the membership "
+            + $"of entry {plan.BeforeIndex}:");
         List<string[]> rows = [["Server", "Address", "Name", "Now", "Then"]];
         foreach (ref readonly ConfiguredServer server in plan.Before.Servers)
         {
@@ -111,8 +111,8 @@ internal static class StorageRecovery
         output.WriteLine(Price);
         if (plan.IsMajority)
         {
-            output.WriteLine("note: these servers are a majority of the voters: started together, they should elect a "
-                + "leader without this. Go on only if they do not.");
+            output.WriteLine("note: these servers are a majority of the voters: started together, they should elect a leader "
+                + "without a recovery. Continue only if they do not.");
         }
     }
 }

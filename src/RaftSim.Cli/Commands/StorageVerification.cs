@@ -40,15 +40,15 @@ internal static class StorageVerification
         {
             if (segment.Rest > 0)
             {
-                string what = segment.RestRule.Length > 0 ? segment.RestRule : "zeros come first";
-                yield return $"{segment.File}, offset {segment.End}: behind the last frame stand {segment.Rest} bytes of "
-                    + $"a write that a crash cut off and nobody was told of ({what}); the server drops them at its start";
+                string what = segment.RestRule.Length > 0 ? segment.RestRule : "it starts with zeros";
+                yield return $"{segment.File}, offset {segment.End}: the last frame is followed by {segment.Rest} bytes of an "
+                    + $"unacknowledged write that a crash interrupted ({what}); the server discards them at startup";
             }
         }
 
         foreach (FileId file in reading.Unfinished)
         {
-            yield return $"{file}: it was still being made; the server deletes it at its start";
+            yield return $"{file}: it is incomplete; the server deletes it at startup";
         }
     }
 }

@@ -76,8 +76,8 @@ internal sealed class StoredLog
         }
 
         return Directory.EnumerateFileSystemEntries(Folder).Any()
-            ? "is no server's data folder: there is no segment of a log in it"
-            : "is empty: there is no log in it";
+            ? "is not a server's data folder: it contains no log segment"
+            : "is empty: it contains no log";
     }
 
     private void TellProgress(LogProgress progress)

@@ -59,8 +59,8 @@ internal sealed class TimelinePage : IDisposable
         if (result is null)
         {
             _writer.WriteLine("<!doctype html>\n<title>RaftSim: a run that hangs</title>");
-            _writer.WriteLine("<p>A step of this run has not come to its end, so it cannot be shown. A trace "
-                + "(<code>--trace</code>) shows how it came to that.</p>");
+            _writer.WriteLine("<p>A step of this run did not finish, so the run cannot be shown. A trace (<code>--trace</code>) "
+                + "shows what led up to it.</p>");
             return;
         }
 
@@ -69,7 +69,7 @@ internal sealed class TimelinePage : IDisposable
         if (_record.KeptFrom > Duration.Zero)
         {
             _terminal.Error.WriteLine(
-                $"--html {_file}: the run is too long for one page: what was before {_record.KeptFrom} is left out");
+                $"--html {_file}: the run is too long for one page: events before {_record.KeptFrom.Rounded()} are omitted");
         }
     }
 

@@ -15,13 +15,13 @@ internal static class TlsCommand
 
     private static readonly Option<string> _commonName = new("--common-name")
     {
-        Description = "The name of the authority.",
+        Description = "The name of the certificate authority.",
         HelpName = "NAME",
         DefaultValueFactory = static _ => "RaftSim CA",
     };
 
     private static readonly Option<bool> _server = ApiOptions.Flag("server",
-        "For a server. Whoever has it can act as a server of the region: keep its key on that server.");
+        "For a server. Its holder can act as a server of the region, so keep the key on that server.");
 
     private static readonly Option<bool> _client = ApiOptions.Flag("client", "For a program that uses the HTTP API.");
     private static readonly Option<bool> _cli = ApiOptions.Flag("cli", "For an operator at the command line.");
@@ -54,11 +54,10 @@ internal static class TlsCommand
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command authority = new("create", "Makes an authority, which signs certificates: two files in the current folder.\n\n"
-            + "Example:\n"
-            + "  raftsim tls ca create") { _commonName, _caDays };
+        Command authority = new("create", "Creates a certificate authority: two files in the current folder.\n\n"
+            + "Example:\n  raftsim tls ca create") { _commonName, _caDays };
         authority.SetAction(parsed => CreateAuthority(parsed, terminal));
-        Command certificate = new("create", "Makes a certificate that the authority signs: two files in the current folder.\n\n"
+        Command certificate = new("create", "Creates a certificate signed by the authority: two files in the current folder.\n\n"
             + "Examples:\n"
             + "  raftsim tls cert create -server -additional-ipaddress 10.0.0.1\n"
             + "  raftsim tls cert create -cli")
@@ -66,10 +65,10 @@ internal static class TlsCommand
             _server, _client, _cli, _region, _names, _addresses, _days, _ca, _key,
         };
         certificate.SetAction(parsed => CreateCertificate(parsed, terminal));
-        return new Command("tls", "Makes certificates for TLS.")
+        return new Command("tls", "Creates certificates for TLS.")
         {
-            new Command("ca", "Makes an authority.") { authority },
-            new Command("cert", "Makes certificates.") { certificate },
+            new Command("ca", "Creates a certificate authority.") { authority },
+            new Command("cert", "Creates certificates.") { certificate },
         };
     }
 
@@ -122,7 +121,7 @@ internal static class TlsCommand
         string region = parsed.GetValue(_region)!;
         string[] names = parsed.GetValue(_names) ?? [];
         string word = region.Contains('.', StringComparison.Ordinal) ? "" : region;
-        RequireHost(_region.Name, region, word, "must be one word of a host name");
+        RequireHost(_region.Name, region, word, "must be a single label of a host name");
         Array.ForEach(names, static name => RequireHost(_names.Name, name, name, "must be a host name"));
         IPAddress[] addresses = [.. (parsed.GetValue(_addresses) ?? []).Select(AddressOf)];
         CertificateFiles files = new(terminal.Folder, CertificateFiles.NameOf(role, region));

@@ -49,7 +49,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         {
             await web.DisposeAsync();
             string reason = e is AddressInUseException || e.InnerException is AddressInUseException
-                ? "is in use; give another one, or stop who uses it"
+                ? "is in use; choose another address, or stop the process that uses it"
                 : $"cannot be listened on: {(e.InnerException ?? e).Message}";
             throw new UsageException($"HTTP address {listen} of {server.Name}: {reason}", e);
         }

@@ -24,7 +24,7 @@ internal static class WhatIfCluster
         }
         catch (Exception e) when (e is InvalidOperationException or JsonException or FormatException)
         {
-            throw new UsageException($"{client.Address} gives another answer than Nomad's API has: {e.Message}", e);
+            throw new UsageException($"{client.Address} did not respond like Nomad's API: {e.Message}", e);
         }
 
         Task<JsonNode> AskAsync(string path) => client.AskJsonAsync(HttpMethod.Get, path, null, Failure, cancellation);

@@ -14,34 +14,34 @@ internal static class WhatIfCommand
 
     private static readonly Argument<string?> _question = new("question")
     {
-        Description = "A file with the question, or the name of an example. docs/WHAT_IF.md has the language.",
+        Description = "A file with the question, or the name of an example. docs/WHAT_IF.md describes the language.",
         HelpName = "FILE|NAME",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<bool> _list = ApiOptions.Flag("list", "Names the examples.");
+    private static readonly Option<bool> _list = ApiOptions.Flag("list", "Lists the examples.");
 
     private static readonly Option<string?> _from = ApiOptions.Value("from", "URL",
-        "Asks about a running cluster, of this program or of Nomad: reads its servers, votes, zones, versions and settings from "
+        "Simulates a copy of a running RaftSim or Nomad cluster: reads its servers, voters, zones, versions and settings from "
             + "the HTTP address of any server, and changes nothing there.");
 
     private static readonly Option<string?> _servers = ApiOptions.Value("servers", "N", "How many servers. Default: 3.");
 
     private static readonly Option<string?> _zones = ApiOptions.Value(
-        "zones", "N", "Over how many redundancy zones they are spread. Default: none.");
+        "zones", "N", "How many redundancy zones the servers are spread over. Default: none.");
 
     private static readonly Option<string?> _stop = ApiOptions.Value("stop", "WHO",
-        "The servers that stop at 10s: a number of any servers, leader, any-zone, or names separated by commas. Default: 1, if "
-            + "nothing else happens.");
+        "The servers that stop at 10s: a number of randomly chosen servers, leader, any-zone, or names separated by commas. "
+            + "Default: 1, if nothing else happens.");
 
     private static readonly Option<string?> _isolate = ApiOptions.Value(
         "isolate", "WHO", "The servers that are cut off from the others at 10s.");
 
     private static readonly Option<string?> _restartAfter = ApiOptions.Value(
-        "restart-after", "TIME", "After which time all of them are back.");
+        "restart-after", "TIME", "The time after which the stopped and cut-off servers return.");
 
     private static readonly Option<string?> _upgrade = ApiOptions.Value("upgrade", "WHO",
-        "The servers that are upgraded in place from 10s on, one after the other.");
+        "The servers that are upgraded in place one after the other, starting at 10s.");
 
     private static readonly Option<string?> _add = ApiOptions.Value("add", "N", "How many new servers join at 20s.");
 
@@ -49,25 +49,27 @@ internal static class WhatIfCommand
         "The version of upgraded servers, by default a newer one, and of new servers, by default the old one.");
 
     private static readonly Option<string?> _duration = ApiOptions.Value(
-        "duration", "TIME", "How long it goes on. Default: 60s.");
+        "duration", "TIME", "How long each run lasts. Default: 60s.");
 
-    private static readonly Option<string?> _seeds = ApiOptions.Value("seeds", "A..B", "Which seeds are run. Default: 1..200.");
+    private static readonly Option<string?> _seeds = ApiOptions.Value("seeds", "A..B", "The seeds to run. Default: 1..200.");
 
-    private static readonly Option<string?> _seed = ApiOptions.Value("seed", "N", "Runs this seed alone, and prints all of it.");
+    private static readonly Option<string?> _seed = ApiOptions.Value("seed", "N",
+        "Runs only this seed, and prints all its events.");
 
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
 
     private static readonly Option<string?> _html = ApiOptions.Value(
-        "html", "FILE", "Writes a page that shows the worst run on a time line.");
+        "html", "FILE", "Writes a page that shows the worst run on a timeline.");
 
     private static readonly Option<string?> _save = ApiOptions.Value(
-        "save", "FILE", "Writes the question to a file, with the cluster of --from, to be changed and asked again.");
+        "save", "FILE", "Writes the question to a file, with the cluster of --from, so that it can be edited and run again.");
 
     /// <summary>Makes it.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new("what-if", "Says what would happen to a cluster if servers failed, settings changed and so on.\n\n"
-            + "Runs the question in the simulator under 200 seeds, and tells the usual course and the worst one.\n\n"
+        Command command = new("what-if", "Shows what would happen to a cluster if servers failed, settings changed and so "
+            + "on.\n\n"
+            + "Runs the question in the simulator with 200 seeds, and reports the most common outcome and the worst one.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"
             + "  raftsim what-if lose-a-zone\n"
@@ -139,7 +141,7 @@ internal static class WhatIfCommand
             RunStory worst = scenario.Tell(stories.Worst.Seed, page.Watch);
             page.Write(worst.Result);
             terminal.Error.WriteLine(
-                $"--html {parsed.GetValue(_html)}: the story begins there at {RunStory.Round(worst.StartedAt)}");
+                $"--html {parsed.GetValue(_html)}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
         }
 
         return Conclude(stories, terminal);
@@ -151,7 +153,7 @@ internal static class WhatIfCommand
         string text = scenario.ToString();
         if (!text.Contains("\nat ", StringComparison.Ordinal) && text.Contains("\nfaults none\n", StringComparison.Ordinal))
         {
-            throw new UsageException($"{file}: nothing happens in it: add a line such as 'at 10s stop any 1'");
+            throw new UsageException($"{file}: contains no events: add a line such as 'at 10s stop any 1'");
         }
     }
 
@@ -225,7 +227,7 @@ internal static class WhatIfCommand
         {
             string hint = Mistakes.Nearest(named, WhatIfExamples.Names) is { } meant
                 ? $"did you mean \"{meant}\"?"
-                : "--list names the examples";
+                : "--list shows the examples";
             throw new UsageException($"\"{named}\": no such file or example; {hint}");
         }
 
@@ -238,7 +240,7 @@ internal static class WhatIfCommand
         string? seeds = parsed.GetValue(_seeds);
         if (seed is not null && seeds is not null)
         {
-            throw new UsageException($"--seed {seed}: does not go with --seeds {seeds}");
+            throw new UsageException($"--seed {seed}: cannot be used with --seeds {seeds}");
         }
 
         string range = seed is not null ? $"{seed}..{seed}" : seeds ?? "1..200";

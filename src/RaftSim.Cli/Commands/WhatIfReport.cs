@@ -29,13 +29,13 @@ internal sealed class WhatIfReport(string title, WhatIfAnswer stories, Func<ulon
             return;
         }
 
-        Tell(terminal, string.Create(culture, $"The usual course, in {stories.UsualCount} of {stories.Count} runs"),
+        Tell(terminal, string.Create(culture, $"The most common outcome, in {stories.UsualCount} of {stories.Count} runs"),
             stories.Usual, LinesMax);
         string worst = string.Create(culture, $"The worst of {stories.Count} runs, seed {stories.Worst.Seed}");
         if (stories.IsWorstUsual)
         {
             terminal.Out.WriteLine();
-            terminal.Out.WriteLine($"{worst}, goes the same way.");
+            terminal.Out.WriteLine($"{worst}, has the same outcome.");
         }
         else
         {
@@ -92,7 +92,7 @@ internal sealed class WhatIfReport(string title, WhatIfAnswer stories, Func<ulon
     private string Range(Func<RunStory, Duration> measure)
     {
         Duration[] times = [.. stories.FromBest.Select(measure).Order()];
-        return $"{StoryTime(times[times.Length / 2])} in the middle run, {StoryTime(times[^1])} in the worst";
+        return $"{StoryTime(times[times.Length / 2])} in the median run and {StoryTime(times[^1])} in the worst";
     }
 
     private string Recovery()
@@ -101,14 +101,14 @@ internal sealed class WhatIfReport(string title, WhatIfAnswer stories, Func<ulon
             .Select(static story => story.HealthyFrom!.Value).Order()];
         if (times.Length == 0)
         {
-            return "In no run were all servers healthy again.";
+            return "The cluster did not become fully healthy again in any run.";
         }
 
         return times[^1] == Duration.Zero && times.Length == stories.Count
             ? "All servers stayed healthy."
             : string.Create(CultureInfo.InvariantCulture,
-                $"All servers were healthy again in {times.Length} of {stories.Count} runs, "
-                    + $"at {StoryTime(times[^1])} at the latest.");
+                $"All servers were healthy again in {times.Length} of {stories.Count} runs, by "
+                    + $"{StoryTime(times[^1])} at the latest.");
     }
 
     private static void Say(Terminal terminal, string text, string style)

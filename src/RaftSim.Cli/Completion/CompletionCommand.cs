@@ -11,7 +11,7 @@ internal static class CompletionCommand
         const string Description = """
             Prints a script that makes the shell complete commands, options and values.
 
-            Examples, each for the start file of the shell:
+            Examples, each for the shell's startup file:
               source <(raftsim completion bash)
               source <(raftsim completion zsh)
               raftsim completion fish | source

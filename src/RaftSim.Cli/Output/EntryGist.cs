@@ -40,14 +40,14 @@ internal static class EntryGist
     {
         string what = command switch
         {
-            UserCommand user => $"user's command of {Number((ulong)user.Payload.Length)} bytes",
+            UserCommand user => $"user command of {Number((ulong)user.Payload.Length)} bytes",
             SessionCommand session => Of(session.Use, session.Payload.Length),
             WriteRecordsCommand write => $"writes {string.Join(", ", write.Writes.Select(static one => one.Name))}",
             RestoreCommand restore => Of(restore.Step, restore.Payload.Length),
-            InitializeAutopilotCommand initialize => $"autopilot's first settings: {Line(initialize.Config)}",
+            InitializeAutopilotCommand initialize => $"initial autopilot settings: {Line(initialize.Config)}",
             SetAutopilotCommand { Cas: { } cas } set =>
-                $"autopilot's settings if ModifyIndex is {Number(cas)}: {Line(set.Config)}",
-            SetAutopilotCommand set => $"autopilot's settings: {Line(set.Config)}",
+                $"autopilot settings if ModifyIndex is {Number(cas)}: {Line(set.Config)}",
+            SetAutopilotCommand set => $"autopilot settings: {Line(set.Config)}",
             _ => command.GetType().Name,
         };
         return $"{what}; by {command.Id.Origin} at {TextOf(command.Time)}";
@@ -56,9 +56,9 @@ internal static class EntryGist
     private static string Of(SessionUse use, int bytes) => use.Verb switch
     {
         SessionVerb.Open => $"opens a session for {use.Lifetime}",
-        SessionVerb.Propose => $"user's command of {Number((ulong)bytes)} bytes, number {Number(use.Target.Number)} of session "
-            + $"{use.Target.Session}",
-        SessionVerb.Keep => $"keeps session {use.Target.Session}",
+        SessionVerb.Propose =>
+            $"user command of {Number((ulong)bytes)} bytes, number {Number(use.Target.Number)} of session {use.Target.Session}",
+        SessionVerb.Keep => $"renews session {use.Target.Session}",
         _ => $"closes session {use.Target.Session}",
     };
 
@@ -68,7 +68,7 @@ internal static class EntryGist
         RestoreVerb.Write => $"part {Number(step.Number)} of restore {step.Restore}, {Number((ulong)bytes)} bytes",
         RestoreVerb.Verify => $"verifies restore {step.Restore}",
         RestoreVerb.Commit => $"commits restore {step.Restore}",
-        _ => $"drops restore {step.Restore}",
+        _ => $"aborts restore {step.Restore}",
     };
 
     private static string Line(AutopilotConfig config) =>

@@ -3,13 +3,14 @@ namespace RaftSim.Cli.Output;
 /// <summary>Explains autopilot's actions to the user: the times, each server, then the latest events.</summary>
 internal static class ExplanationText
 {
-    private static readonly string[] _titles = ["Server", "State", "Health", "For", "Why", "What comes"];
+    private static readonly string[] _titles = ["Server", "State", "Health", "For", "Why", "Next"];
 
     /// <summary>Prints the explanation. Ages are measured by the leader's clock.</summary>
     public static void Print(ExplanationView view, Terminal terminal)
     {
         TextWriter output = terminal.Out;
-        output.WriteLine(view.StateTime is { } state ? $"Last state: {Span(state, view.Time)} ago." : "Last state: none yet.");
+        output.WriteLine(view.StateTime is { } state ? $"Last health check: {Span(state, view.Time)} ago." : "Last "
+            + "health check: none yet.");
         if (view.NextRound is { } round)
         {
             output.WriteLine($"Next round of actions: in {Span(view.Time, round)}.");

@@ -22,7 +22,7 @@ internal static class JudgedTable
         }
 
         int rows = (cells.Length + ColumnsMax - 1) / ColumnsMax;
-        output.WriteLine("checkers, and in which share of the worlds they had something to judge:");
+        output.WriteLine("checkers, with the percentage of worlds in which each had something to check:");
         Columns.Print(output, "", [.. Enumerable.Range(0, rows).Select(row => Row(cells, row, rows))]);
     }
 

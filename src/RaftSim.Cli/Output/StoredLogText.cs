@@ -35,7 +35,7 @@ internal static class StoredLogText
         LogContents contents = view.Contents;
         HardState hard = reading.State.HardState;
         string counts = string.Create(CultureInfo.InvariantCulture,
-            $"{contents.Noops} noop, {contents.Commands} command ({contents.UserCommands} of the user), "
+            $"{contents.Noops} noop, {contents.Commands} command ({contents.UserCommands} user), "
             + $"{contents.Configurations} configuration");
         Columns.Print(output, "",
         [
@@ -44,7 +44,7 @@ internal static class StoredLogText
             ["Disk", reading.Disk.ToString()],
             ["Cluster", reading.State.Cluster.IsNone ? "none yet" : reading.State.Cluster.ToString()],
             ["Term", hard.Term.ToString()],
-            ["Vote", hard.Vote.IsNone ? "for nobody" : hard.Vote.ToString()],
+            ["Vote", hard.Vote.IsNone ? "none" : hard.Vote.ToString()],
             ["First entry", view.First == LogIndex.Zero ? "none" : view.First.ToString()],
             ["Last entry", view.Last == LogIndex.Zero ? "none" : $"{view.Last}, of term {contents.LastTerm}"],
             ["Entries", counts],
@@ -93,7 +93,7 @@ internal static class StoredLogText
         }
 
         output.WriteLine(
-            "Autopilot configuration, if every entry is applied (which of them are committed is not stored)");
+            "Autopilot configuration, if every entry is applied (the commit index is not stored)");
         Columns.Print(output, "  ",
         [
             .. EntryGist.Of(config).Select(setting => new[] { setting.Name, setting.Value }),
@@ -115,7 +115,7 @@ internal static class StoredLogText
             }),
         ]);
         output.WriteLine(
-            $"Synced through frame {reading.SyncedThrough} of {reading.Frames}, as far as the log itself proves it");
+            $"Synced through frame {reading.SyncedThrough} of {reading.Frames}, according to the log itself");
     }
 
     private static string[] RowOf(LogEntry entry) =>

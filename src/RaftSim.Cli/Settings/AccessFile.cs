@@ -60,7 +60,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
         }
     }
 
-    [LoggerMessage(LogLevel.Error, "Keeps the previous tokens and policies, because the file is not valid: {Problem}")]
+    [LoggerMessage(LogLevel.Error, "Keeping the previous tokens and policies, because the file is not valid: {Problem}")]
     private static partial void LogKept(ILogger logger, string problem);
 
     // Reads the file as text, in the encoding that its first bytes indicate.

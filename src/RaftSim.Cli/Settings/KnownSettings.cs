@@ -16,12 +16,12 @@ public static class KnownSettings
     private const string Server = "Server";
     private const string Timing = "Raft and membership (the same on all servers)";
     private const string Autopilot =
-        "Autopilot (written once, when the cluster is formed; then changed by the API; 0 counts as not set)";
+        "Autopilot (stored once, when the cluster forms, and later changed through the API; 0 means not set)";
     private const string AutopilotLoop = "Autopilot loop";
     private const string Replication = "Replication";
     private const string Storage = "Log and snapshots";
     private const string General = "General";
-    private const string Tls = "TLS (docs/SECURITY.md shows how to make certificates)";
+    private const string Tls = "TLS (docs/SECURITY.md shows how to create certificates)";
     private const string Limits = "Limits of the HTTP API";
     private const string Bytes = "BYTES";
 
@@ -32,7 +32,7 @@ public static class KnownSettings
 
     /// <summary>The port from which all other ports are derived.</summary>
     public static Setting BasePort { get; } = new("base-port", Cluster, "PORT",
-        "Server i from 0 serves HTTP at PORT+10i and Raft at PORT+1+10i; 0 takes free ports", "4646");
+        "Server i (from 0) serves HTTP at PORT+10i and Raft at PORT+1+10i; 0 picks free ports", "4646");
 
     /// <summary>The folder of a cluster's data.</summary>
     public static Setting ClusterDataDir { get; } = new("data-dir", Cluster, "DIR",
@@ -40,19 +40,18 @@ public static class KnownSettings
 
     /// <summary>The redundancy zones of a cluster.</summary>
     public static Setting RedundancyZones { get; } = new("redundancy-zones", Cluster, Setting.List,
-        "ZONE,…: server i from 0 stands in the zone i modulo their number; count while --enable-redundancy-zones or the API has "
-        + "zones on",
+        "ZONE,…: zones, assigned to the servers round-robin; used when --enable-redundancy-zones or the API enables zones",
         "none");
 
     /// <summary>The versions that a cluster uses for upgrades instead of the build version.</summary>
     public static Setting UpgradeVersions { get; } = new("upgrade-versions", Cluster, Setting.List,
-        "X.Y.Z,…: versions for upgrades, given to the servers in the same way; count while --enable-custom-upgrades or the API "
-        + "has those on",
+        "X.Y.Z,…: upgrade versions, assigned to the servers round-robin; used when --enable-custom-upgrades or the "
+        + "API enables custom upgrades",
         "their build version");
 
     /// <summary>Whether a cluster makes its own certificates.</summary>
     public static Setting ClusterTls { get; } = Flag("tls", Cluster,
-        "Use TLS on all ports, with certificates that are made for this cluster", false);
+        "Use TLS on all ports, with certificates generated for this cluster", false);
 
     /// <summary>The number of servers in a cluster that never vote.</summary>
     public static Setting NonVotingServers { get; } = new("non-voting-servers", Cluster, "COUNT",
@@ -62,40 +61,41 @@ public static class KnownSettings
     public static Setting Name { get; } = new("name", Server, "NAME", "The server's name, one of those in --peers", null);
 
     /// <summary>The folder of a server's data.</summary>
-    public static Setting DataDir { get; } = new("data-dir", Server, "DIR", "The folder of its log", null);
+    public static Setting DataDir { get; } = new("data-dir", Server, "DIR", "The server's data folder", null);
 
     /// <summary>The address where the API is served.</summary>
-    public static Setting Http { get; } = new("http", Server, "IP:PORT", "Where the HTTP API is served", "127.0.0.1:4646");
+    public static Setting Http { get; } = new("http", Server, "IP:PORT", "The address of the HTTP API", "127.0.0.1:4646");
 
     /// <summary>The address where Raft listens.</summary>
-    public static Setting Rpc { get; } = new("rpc", Server, "IP:PORT", "Where other servers reach it", "127.0.0.1:4647");
+    public static Setting Rpc { get; } = new("rpc", Server, "IP:PORT", "The Raft address to listen on", "127.0.0.1:4647");
 
     /// <summary>The Raft addresses of all servers.</summary>
     public static Setting Peers { get; } = new("peers", Server, Setting.List,
-        "NAME=IP:PORT,… (or IP:PORT,…; host names work, too): the Raft addresses of all servers, itself included",
-        "itself alone");
+        "NAME=IP:PORT,… (or IP:PORT,…; host names work, too): the Raft addresses of all servers, including this one",
+        "only this server");
 
     /// <summary>The members that a new server asks to admit it.</summary>
     public static Setting Join { get; } = new("join", Server, Setting.List,
-        "IP:PORT,…: the Raft addresses of any members of a running cluster, which admits this server; none: it waits for "
-        + "'server join'. In place of --peers, at the first start",
+        "IP:PORT,…: the Raft addresses of any members of a running cluster, which admits this server; with none, it waits for "
+        + "'server join'. Use instead of --peers at the first start",
         "it forms a cluster with --peers");
 
     /// <summary>The address at which other servers reach this one.</summary>
     public static Setting Advertise { get; } = new("advertise", Server, "HOST:PORT",
-        "The Raft address that others reach it at, if --peers does not say it", "that of --rpc");
+        "The Raft address that other servers use to reach it, if --peers does not list it", "the --rpc address");
 
     /// <summary>The id of a server.</summary>
     public static Setting Id { get; } = new("id", Server, "ID",
-        "Its id", "the one in its folder, or a new UUID");
+        "The server's id", "the one in its folder, or a new UUID");
 
     /// <summary>The redundancy zone of a server.</summary>
     public static Setting RedundancyZone { get; } = new("redundancy-zone", Server, "ZONE",
-        "The zone that it stands in; counts while --enable-redundancy-zones or the API has zones on", "none");
+        "The server's redundancy zone; used when --enable-redundancy-zones or the API enables zones", "none");
 
     /// <summary>The version that a server uses for upgrades instead of the build version.</summary>
     public static Setting UpgradeVersion { get; } = new("upgrade-version", Server, "X.Y.Z",
-        "Its version for upgrades; counts while --enable-custom-upgrades or the API has those on", "its build version");
+        "The server's upgrade version; used when --enable-custom-upgrades or the API enables custom upgrades",
+        "its build version");
 
     /// <summary>Whether the server never votes.</summary>
     public static Setting NonVotingServer { get; } = Flag("non-voting-server", Server,
@@ -106,7 +106,7 @@ public static class KnownSettings
 
     /// <summary>The consensus engine.</summary>
     public static Setting Engine { get; } = new("engine", General, "NAME",
-        "The consensus engine: builtin or dotnext. A folder opens with the engine that made it", "builtin")
+        "The consensus engine: builtin or dotnext. A data folder opens only with the engine that created it", "builtin")
     {
         Choices = ["builtin", "dotnext"],
     };
@@ -120,19 +120,19 @@ public static class KnownSettings
 
     /// <summary>Other origins that may use the API from their web pages.</summary>
     public static Setting HttpAllowedOrigins { get; } = new("http-allowed-origins", General, Setting.List,
-        "URL,…: other origins whose web pages may use the HTTP API, such as https://ops.example; * for all", "none");
+        "URL,…: other origins that may use the HTTP API from a browser, such as https://ops.example; * for all", "none");
 
     /// <summary>Whether metrics are served to Prometheus.</summary>
     public static Setting HttpPrometheus { get; } = new("http-prometheus", General, "",
-        "Whether /v1/metrics?format=prometheus answers", "true");
+        "Whether /v1/metrics?format=prometheus is enabled", "true");
 
     /// <summary>Whether requests need a token.</summary>
     public static Setting Acl { get; } = new("acl", General, "",
-        "Whether the HTTP API asks for tokens. The first one comes from /v1/acl/bootstrap or --acl-file", "false");
+        "Whether the HTTP API requires tokens. The first one comes from /v1/acl/bootstrap or --acl-file", "false");
 
     /// <summary>The file with tokens and policies for a server.</summary>
     public static Setting AclFile { get; } = new("acl-file", General, "FILE",
-        "Turns --acl on, with the tokens and policies of a JSON file besides those of the cluster", "none");
+        "Enables --acl, and adds the tokens and policies of a JSON file to those of the cluster", "none");
 
     /// <summary>The collector that receives the metrics.</summary>
     public static Setting Otlp { get; } = new("otlp", General, "URL",

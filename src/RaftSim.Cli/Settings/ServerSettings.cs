@@ -110,7 +110,7 @@ internal static class ServerSettings
         if (items.Length > servers)
         {
             throw values.Wrong(setting, string.Create(
-                CultureInfo.InvariantCulture, $"must not list more than there are servers, which is {servers}"));
+                CultureInfo.InvariantCulture, $"must not list more values than there are servers ({servers})"));
         }
 
         return Array.Find(items, item => !isFine(item)) is not { } wrong
@@ -136,7 +136,8 @@ internal static class ServerSettings
 
         if (advertised is not null)
         {
-            throw values.Wrong(KnownSettings.Advertise, "must not be given together with --peers, which has this address");
+            throw values.Wrong(KnownSettings.Advertise,
+                "must not be given together with --peers, which already contains this address");
         }
 
         foreach (ListedPeer peer in PeerList.Parse(text, rule => values.Wrong(KnownSettings.Peers, rule)))
@@ -200,7 +201,7 @@ internal static class ServerSettings
         if (IsWildcard(options.Bind.Address) && options.Address.IsNone)
         {
             throw values.Wrong(KnownSettings.Rpc,
-                "is no address that others can reach: say in --peers or --advertise at which one this server is reached");
+                "is not an address that other servers can reach: specify one in --peers or --advertise");
         }
     }
 

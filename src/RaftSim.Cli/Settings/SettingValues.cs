@@ -146,7 +146,7 @@ public sealed class SettingValues
                     return value;
                 }
 
-                warning = warning.Length > 0 ? warning : $"{named}: 0 counts as not set; only the API sets it to that";
+                warning = warning.Length > 0 ? warning : $"{named}: 0 means not set; only the API can set it to 0";
             }
         }
 
@@ -192,7 +192,7 @@ public sealed class SettingValues
             }
             else
             {
-                terminal.Error.WriteLine($"warning: the environment variable {name} is no setting and is ignored");
+                terminal.Error.WriteLine($"warning: the environment variable {name} is not a setting and is ignored");
             }
         }
 
@@ -212,7 +212,7 @@ public sealed class SettingValues
                 known => string.Equals(known.Key, section.Key, StringComparison.OrdinalIgnoreCase));
             if (setting is null)
             {
-                throw new UsageException($"{FileName}: {section.Path} is no setting; known are "
+                throw new UsageException($"{FileName}: {section.Path} is not a setting; the settings are "
                     + string.Join(", ", All.Select(known => known.Key).Distinct(StringComparer.Ordinal)));
             }
 

@@ -39,7 +39,8 @@ internal static class TlsSettings
 
         if (values.TextOrNull(KnownSettings.TlsCertFile) is not null)
         {
-            throw values.Wrong(KnownSettings.TlsCertFile, "must not be given together with --tls, which makes its own");
+            throw values.Wrong(KnownSettings.TlsCertFile,
+                "must not be given together with --tls, which generates its own certificates");
         }
 
         string region = values.Text(KnownSettings.Region);

@@ -16,7 +16,7 @@ internal static class Mistakes
     public static string Explain(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
-        string help = $"{PathOf(command)} --help shows what there is";
+        string help = $"{PathOf(command)} --help shows the usage";
         if (UnknownIn(parsed) is not { } unknown)
         {
             return parsed.Errors[0].SymbolResult is OptionResult { Tokens.Count: 0 } option
@@ -26,7 +26,7 @@ internal static class Mistakes
 
         if (unknown.Split('=')[0].TrimStart('-') is "t" && command.Options.Any(static option => option.Name is "--json"))
         {
-            return $"\"{unknown}\": templates are not supported; --json prints all that they could show";
+            return $"\"{unknown}\": templates are not supported; --json prints all the data";
         }
 
         string? meant = Nearest(unknown, command);

@@ -56,18 +56,18 @@ internal static class ActionRecheck
             {
                 return new(
                     ReasonCode.AnotherFirst,
-                    $"{AutopilotEngine.NameOf(failed.Server)}, which is not healthy, loses its vote first");
+                    $"{AutopilotEngine.NameOf(failed.Server)} is unhealthy and is demoted first");
             }
         }
 
-        return new(ReasonCode.Policy, "the policy no longer asks for it");
+        return new(ReasonCode.Policy, "the policy no longer requires it");
     }
 
     private static Why WhyNotPromoted(AutopilotInputs view, AutopilotServerState server)
     {
         if (server.HasVotingRights)
         {
-            return new(ReasonCode.HasVote, "it has a vote already");
+            return new(ReasonCode.HasVote, "it is already a voter");
         }
 
         return server.Health.Healthy
@@ -78,8 +78,8 @@ internal static class ActionRecheck
     /// <summary>Returns why a server must keep its vote, whatever the policy wants; none if it may lose it.</summary>
     public static Why WhyNotDemoted(AutopilotServerState server, VoteCount votes) => server.State switch
     {
-        RaftState.NonVoter => new(ReasonCode.HasNoVote, "it has no vote any more"),
-        RaftState.Leader => new(ReasonCode.IsLeader, "it leads, and leadership moves first"),
+        RaftState.NonVoter => new(ReasonCode.HasNoVote, "it is no longer a voter"),
+        RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader, and leadership must be transferred first"),
         _ => server.HasVotingRights ? votes.WhyNotDemoted(server.Health.Healthy) : Why.None,
     };
 
@@ -88,12 +88,12 @@ internal static class ActionRecheck
     {
         if (server.State == RaftState.Leader)
         {
-            return new(ReasonCode.IsLeader, "it leads already");
+            return new(ReasonCode.IsLeader, "it is already the leader");
         }
 
         if (!server.HasVotingRights)
         {
-            return new(ReasonCode.HasNoVote, "it has no vote");
+            return new(ReasonCode.HasNoVote, "it is not a voter");
         }
 
         return server.Health.Healthy
@@ -107,7 +107,7 @@ internal static class ActionRecheck
         ServerId id = action.Server;
         if (!view.Config!.CleanupDeadServers)
         {
-            return new(ReasonCode.SwitchedOff, "the clean-up of dead servers is off");
+            return new(ReasonCode.SwitchedOff, "dead server cleanup is off");
         }
 
         var raft = new ById<RaftServer>(view.RaftServers, static server => server.Id);
@@ -118,7 +118,7 @@ internal static class ActionRecheck
 
         if (id == view.Leader)
         {
-            return new(ReasonCode.IsLeader, "it leads");
+            return new(ReasonCode.IsLeader, "it is the leader");
         }
 
         var known = new ById<AutopilotServer>(view.KnownServers, static server => server.Id);
@@ -131,8 +131,8 @@ internal static class ActionRecheck
         if (isKnown != (action.Kind == AutopilotActionKind.RemoveFailed))
         {
             return isKnown
-                ? new(ReasonCode.IsBack, "membership knows it again")
-                : new(ReasonCode.NotKnown, "membership no longer knows it");
+                ? new(ReasonCode.IsBack, "it is in the member list again")
+                : new(ReasonCode.NotKnown, "it is no longer in the member list");
         }
 
         DeadServers dead = AutopilotEngine.ClassifyDead(view.RaftServers, view.KnownServers);

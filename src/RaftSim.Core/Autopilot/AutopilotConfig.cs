@@ -21,25 +21,25 @@ public sealed record AutopilotConfig
     /// <summary>
     /// The longest silence from the leader before a server counts as unhealthy. Any value is stored; Nomad's default: 200 ms.
     /// </summary>
-    [Description("Longest silence from the leader of a healthy server")]
+    [Description("Maximum time without leader contact before a server is unhealthy")]
     public Duration LastContactThreshold { get; init; }
 
     /// <summary>
     /// How many entries a server may trail the leader by before it counts as unhealthy. Nomad's default: 250.
     /// </summary>
-    [Description("Most log entries that a healthy server trails by")]
+    [Description("Maximum number of log entries that a healthy server may be behind")]
     public ulong MaxTrailingLogs { get; init; }
 
     /// <summary>
     /// The minimum number of voters that pruning, and an upgrade without zones, must leave. Nomad's default: 0.
     /// </summary>
-    [Description("Neither pruning nor, without redundancy zones, an upgrade leaves fewer voters than this")]
+    [Description("Minimum number of voters left by dead server cleanup and, without redundancy zones, by an upgrade")]
     public ulong MinQuorum { get; init; }
 
     /// <summary>
     /// How long a server must be healthy before it is promoted. Any value is stored; Nomad's default: 10 s.
     /// </summary>
-    [Description("How long a server is healthy before it is promoted")]
+    [Description("How long a server must be healthy before it is promoted")]
     public Duration ServerStabilizationTime { get; init; }
 
     /// <summary>Whether one voter per redundancy zone is kept. Default: false.</summary>
@@ -47,7 +47,7 @@ public sealed record AutopilotConfig
     public bool EnableRedundancyZones { get; init; }
 
     /// <summary>Whether the upgrade migration is switched off. Default: false.</summary>
-    [Description("Switch the upgrade migration off")]
+    [Description("Disable upgrade migration")]
     public bool DisableUpgradeMigration { get; init; }
 
     /// <summary>Whether servers' custom upgrade versions are used. Default: false.</summary>

@@ -93,7 +93,7 @@ public sealed partial class AutopilotDriver
             else
             {
                 refusals.Add(new(action.Server, ActionOf(action.Kind), ReasonCode.NotShown,
-                    $"kept {NameOf(action)}: no state has shown yet that it is dead"));
+                    $"kept {NameOf(action)}: no health check has confirmed yet that it is dead"));
             }
         }
 

@@ -18,7 +18,8 @@ public sealed partial class AutopilotDriver
         if (!string.Equals(reason, _saidStateFailure, StringComparison.Ordinal))
         {
             _saidStateFailure = reason;
-            Add(AutopilotEventKind.Refusal, default, $"no new state: {reason}", EventAction.ComputeState, EventPhase.Failed);
+            Add(AutopilotEventKind.Refusal, default,
+                $"cannot update the autopilot state: {reason}", EventAction.ComputeState, EventPhase.Failed);
         }
     }
 
@@ -139,7 +140,7 @@ public sealed partial class AutopilotDriver
         AutopilotActionKind.Demote => ("demote", "demoting", "demoted"),
         AutopilotActionKind.RemoveStale => ("remove stale server", "removing stale server", "removed stale server"),
         AutopilotActionKind.RemoveFailed => ("remove failed server", "removing failed server", "removed failed server"),
-        _ => ("move leadership to", "moving leadership to", "moved leadership to"),
+        _ => ("transfer leadership to", "transferring leadership to", "transferred leadership to"),
     };
 
     // The refusals of one kind of round, in the current round and the one before.

@@ -15,7 +15,7 @@ public sealed partial class AutopilotDriver
         ArgumentNullException.ThrowIfNull(view);
         if (!IsRunning)
         {
-            return new() { Time = view.Now, Problem = "autopilot does not run yet on this leader" };
+            return new() { Time = view.Now, Problem = "autopilot is not running on this leader yet" };
         }
 
         AutopilotInputs inputs = Complete(view, _stateLogEnd, []);
@@ -81,7 +81,7 @@ public sealed partial class AutopilotDriver
             return;
         }
 
-        string why = config.CleanupDeadServers ? "the policy spares it" : "the clean-up of dead servers is off";
+        string why = config.CleanupDeadServers ? "the policy does not allow its removal" : "dead server cleanup is off";
         DeadServers dead = AutopilotEngine.ClassifyDead(inputs.RaftServers, inputs.KnownServers);
         SortedSet<ServerId> ids =
             [.. dead.StaleNonVoters, .. dead.StaleVoters, .. dead.FailedNonVoters, .. dead.FailedVoters];
@@ -117,8 +117,8 @@ public sealed partial class AutopilotDriver
                 && !AutopilotEngine.IsStable(health, inputs.Now, least))
             {
                 outlook.Add(action.Server, health.Healthy
-                    ? $"to be promoted: healthy for {Whole(inputs.Now - health.StableSince)} of {least}"
-                    : "to be promoted once it is healthy");
+                    ? $"will be promoted: healthy for {Whole(inputs.Now - health.StableSince)} of the required {least}"
+                    : "will be promoted once it is healthy");
             }
         }
     }
@@ -148,11 +148,11 @@ public sealed partial class AutopilotDriver
             string toDo = $"{Words(action.Kind).Do} {NameOf(action)}";
             if (!why.IsNone)
             {
-                outlook.Add(action.Server, $"does not {toDo}: {why}");
+                outlook.Add(action.Server, $"will not {toDo}: {why}");
                 continue;
             }
 
-            outlook.Add(action.Server, $"is to {toDo} in the next round: {action.Reason}");
+            outlook.Add(action.Server, $"will {toDo} in the next round: {action.Reason}");
             if (action.Kind != AutopilotActionKind.TransferLeadership)
             {
                 RaftSuffrage? suffrage = action.Kind switch
@@ -176,7 +176,7 @@ public sealed partial class AutopilotDriver
             AutopilotActionKind.Promote => Why.None,
             AutopilotActionKind.Demote => ActionRecheck.WhyNotDemoted(server, votes),
             AutopilotActionKind.TransferLeadership => ActionRecheck.WhyNotLeader(inputs, server),
-            _ when server.State == RaftState.Leader => new(ReasonCode.IsLeader, "it leads"),
+            _ when server.State == RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader"),
             _ => server.HasVotingRights ? votes.WhyNotRemoved(inputs.Config!.MinQuorum) : Why.None,
         };
 

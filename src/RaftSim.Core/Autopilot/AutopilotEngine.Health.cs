@@ -56,7 +56,7 @@ public static partial class AutopilotEngine
         Judge(status, in stats, leaderTerm, leaderIndex, config) == HealthVerdict.Healthy;
 
     /// <summary>
-    /// Returns a human-readable reason for a server's health, such as "last contact 312ms over 200ms". The server is
+    /// Returns a human-readable reason for a server's health, such as "it has not reported yet". The server is
     /// judged against the log that the inputs name. Without a configuration in the inputs, the text only says so.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -74,16 +74,17 @@ public static partial class AutopilotEngine
         AutopilotConfig config = inputs.Config;
         return Judge(server.Server.NodeStatus, in stats, term, index, config) switch
         {
-            HealthVerdict.Healthy => "answers, in contact and up to date",
-            HealthVerdict.NotAlive => $"not alive: membership has it as {StatusText(server.Server.NodeStatus)}",
-            HealthVerdict.NoReference => "the leader's log is not known",
+            HealthVerdict.Healthy => "alive, in contact with the leader and up to date",
+            HealthVerdict.NotAlive => $"not alive: its member status is {StatusText(server.Server.NodeStatus)}",
+            HealthVerdict.NoReference => "the leader's last log index is unknown",
             HealthVerdict.NoReport => "it has not reported yet",
             HealthVerdict.NeverContacted => "never contacted by the leader",
-            HealthVerdict.LastContactTooOld => $"last contact {stats.LastContact} over {config.LastContactThreshold}",
-            HealthVerdict.OtherTerm => $"term {stats.LastTerm} is not {term}",
+            HealthVerdict.LastContactTooOld => $"last contact {stats.LastContact.RoundedAgainst(config.LastContactThreshold)} "
+                + $"ago, more than LastContactThreshold {config.LastContactThreshold}",
+            HealthVerdict.OtherTerm => $"its last log term is {stats.LastTerm}, but the leader's is {term}",
             _ => string.Create(
                 CultureInfo.InvariantCulture,
-                $"{index - stats.LastIndex} entries behind, more than {config.MaxTrailingLogs}"),
+                $"{index - stats.LastIndex} entries behind, more than MaxTrailingLogs {config.MaxTrailingLogs}"),
         };
     }
 

@@ -23,7 +23,7 @@ public static partial class AutopilotEngine
         ArgumentNullException.ThrowIfNull(unread);
         if (id.IsNone)
         {
-            throw new ArgumentException("Whoever is to be added must have an id.", nameof(id));
+            throw new ArgumentException("The server to add must have an id.", nameof(id));
         }
 
         if (unread.Length > 0 || raftServers.Any(server => server.Id == id && server.Address == address))

@@ -129,11 +129,11 @@ public static partial class AutopilotEngine
     {
         if (!known.TryFind(id, out AutopilotServer? server))
         {
-            const string Reason = "it is in the Raft configuration, but membership does not know it";
+            const string Reason = "it is in the Raft configuration, but not in the member list";
             return new(AutopilotActionKind.RemoveStale, id, "", new(ReasonCode.NotKnown, Reason));
         }
 
-        string reason = $"membership has it as {StatusText(server.NodeStatus)}";
+        string reason = $"its member status is {StatusText(server.NodeStatus)}";
         return new(AutopilotActionKind.RemoveFailed, id, server.Name, new(ReasonCode.Silent, reason));
     }
 

@@ -23,7 +23,7 @@ public static partial class AutopilotEngine
 
         if (state?.Leader.IsNone != false)
         {
-            return new() { Error = "cannot reconcile: there is no state with a leader in it yet" };
+            return new() { Error = "cannot reconcile: the autopilot state has no leader yet" };
         }
 
         Round round = new(state, promoter.Decide(inputs, state));
@@ -65,7 +65,7 @@ public static partial class AutopilotEngine
             else if (!server.HasVotingRights)
             {
                 Why reason = round.WhyOf(id)
-                    ?? new(ReasonCode.Stable, $"healthy for {now - server.Health.StableSince}");
+                    ?? new(ReasonCode.Stable, $"healthy for {(now - server.Health.StableSince).Rounded()}");
                 round.Actions.Add(new(AutopilotActionKind.Promote, id, server.Server.Name, reason));
             }
         }
@@ -94,8 +94,9 @@ public static partial class AutopilotEngine
             }
 
             Why reason = onlyOneUnhealthy
-                ? new(ReasonCode.Unhealthy, "unhealthy, and with an odd number of voters one goes before another comes")
-                : round.WhyOf(id) ?? new(ReasonCode.Policy, "the policy wants it without a vote");
+                ? new(ReasonCode.Unhealthy,
+                    "it is unhealthy, and with an odd number of voters a demotion comes before a promotion")
+                : round.WhyOf(id) ?? new(ReasonCode.Policy, "the policy requires it to be a non-voter");
             round.Actions.Add(new(AutopilotActionKind.Demote, id, server.Server.Name, reason));
             if (onlyOneUnhealthy)
             {
@@ -114,10 +115,10 @@ public static partial class AutopilotEngine
 
         if (!round.Servers.TryFind(wanted, out AutopilotServerState? server))
         {
-            return $"cannot move leadership to {wanted}: it is not in the Raft configuration";
+            return $"cannot transfer leadership to {wanted}: it is not in the Raft configuration";
         }
 
-        Why reason = round.WhyOf(wanted) ?? new(ReasonCode.Policy, "the policy wants it to lead");
+        Why reason = round.WhyOf(wanted) ?? new(ReasonCode.Policy, "the policy chose it as the leader");
         round.Actions.Add(new(AutopilotActionKind.TransferLeadership, wanted, server.Server.Name, reason));
         return "";
     }

@@ -114,7 +114,7 @@ public sealed class AutopilotPromoter : IPromoter
         AutopilotReason[] spared =
         [
             .. last.Where(static zone => zone.Value is not null).Select(static zone => new AutopilotReason(
-                zone.Value!.Server.Id, $"it is the last of zone {zone.Key}, which is to stay known")
+                zone.Value!.Server.Id, $"it is the last server of zone {zone.Key}, and removing it would drop the zone")
                 {
                     Code = ReasonCode.LastOfZone,
                 }),
@@ -153,7 +153,7 @@ public sealed class AutopilotPromoter : IPromoter
                 && left < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Goal.Tolerance))
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.AnotherFirst,
-                    $"did not demote {server.Name}: {next.Name} is to vote first, when it is stable"));
+                    $"did not demote {server.Name}: {next.Name} must become stable and be promoted first"));
                 continue;
             }
 
@@ -186,7 +186,7 @@ public sealed class AutopilotPromoter : IPromoter
             ? $"its {ServerTraits.VersionTag} \"{text}\" is not X, X.Y or X.Y.Z" : $"it has no {ServerTraits.VersionTag}"
         select new AutopilotRefusal(
             known.Id, EventAction.ReadUpgradeVersion, ReasonCode.BadTag,
-            $"goes by the build version {known.Version} of {AutopilotEngine.NameOf(known)}: {tag}");
+            $"using the build version {known.Version} of {AutopilotEngine.NameOf(known)}: {tag}");
 
     private static AutopilotReason ReasonOf(in WantedChange change) =>
         new(change.Server.Id, change.Reason.Text) { Code = change.Reason.Code };
@@ -209,7 +209,7 @@ public sealed class AutopilotPromoter : IPromoter
             {
                 string reason = leader.IsReplica
                     ? $"{leader.Name} is a read replica"
-                    : $"{leader.Name} runs {leader.Version}, and the cluster moves to {view.Target}";
+                    : $"{leader.Name} runs {leader.Version}, and the cluster is upgrading to {view.Target}";
                 reasons.Add(new(server.Id, reason)
                 {
                     Code = leader.IsReplica ? ReasonCode.ReadReplica : ReasonCode.Upgrade,

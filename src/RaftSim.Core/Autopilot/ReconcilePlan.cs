@@ -58,5 +58,5 @@ public sealed record DeadServers(
 
     internal Why WhySpared(ServerId server) => Spared.FirstOrDefault(reason => reason.Server == server) is { } spared
         ? new(spared.Code, spared.Text)
-        : new(ReasonCode.Policy, "the policy spares it");
+        : new(ReasonCode.Policy, "the policy does not allow its removal");
 }

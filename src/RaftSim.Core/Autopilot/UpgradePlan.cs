@@ -44,7 +44,7 @@ internal sealed class UpgradePlan
     /// <summary>The older servers that lose their vote now. Empty while the newer servers still need them.</summary>
     public IEnumerable<WantedChange> Leaving => Status is UpgradeStatus.Demoting && HasMajorityOfTargets
         ? Left.Select(server => new WantedChange(server, new(
-            ReasonCode.Upgrade, $"it runs {server.Version}, and the cluster moves to {_view.Target}")))
+            ReasonCode.Upgrade, $"it runs {server.Version}, and the cluster is upgrading to {_view.Target}")))
         : [];
 
     /// <summary>The newer servers that wait for a vote, the older ones that keep theirs, and the reasons.</summary>
@@ -61,7 +61,7 @@ internal sealed class UpgradePlan
                 $"did not promote {server.Name}: it runs {server.Version}, and {_lack}")),
         UpgradeStatus.Demoting when !HasMajorityOfTargets => Left.Select(server => new AutopilotRefusal(
             server.Id, EventAction.Demote, ReasonCode.NoMajority,
-            $"did not demote {server.Name}: of the voters that run {_view.Target} no majority is healthy")),
+            $"did not demote {server.Name}: the voters that run {_view.Target} have no healthy majority")),
         _ => [],
     };
 
@@ -108,7 +108,7 @@ internal sealed class UpgradePlan
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"there are {ready} of {needed} servers that it takes to replace those of other versions");
+                $"only {ready} of the {needed} servers needed to replace the other versions are ready");
         }
 
         var zones = new SortedSet<string>(_targets.Where(IsReady).Select(static server => server.Zone), StringComparer.Ordinal);
@@ -116,7 +116,7 @@ internal sealed class UpgradePlan
         {
             if (old.Votes && old.Zone.Length > 0 && !zones.Contains(old.Zone))
             {
-                return $"zone {old.Zone} has no server of it to replace {old.Name}";
+                return $"zone {old.Zone} has no server of that version to replace {old.Name}";
             }
         }
 

@@ -50,5 +50,5 @@ internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
             ? Why.None
             : new(ReasonCode.NoMajority, string.Create(
                 CultureInfo.InvariantCulture,
-                $"only {good} of the {Voters - 1} voters left would be {condition}, no majority"));
+                $"only {good} of the {Voters - 1} remaining voters would be {condition}, which is not a majority"));
 }

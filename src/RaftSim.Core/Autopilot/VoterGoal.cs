@@ -123,7 +123,7 @@ internal sealed class VoterGoal
             }
             else
             {
-                Demote.Add(new(surplus[i], new(ReasonCode.ZoneHasVoter, $"zone {surplus[i].Zone} has a voter already")));
+                Demote.Add(new(surplus[i], new(ReasonCode.ZoneHasVoter, $"zone {surplus[i].Zone} already has a voter")));
             }
         }
 
@@ -136,7 +136,7 @@ internal sealed class VoterGoal
 
             PolicyServer chosen = zone.Standbys.Dequeue();
             _extra.Add(chosen.Id);
-            Promote.Add(new(chosen, new(ReasonCode.StandsInForZone, "it stands in for a zone that is lost")));
+            Promote.Add(new(chosen, new(ReasonCode.StandsInForZone, "it replaces the voter of a lost zone")));
         }
     }
 }

@@ -59,7 +59,8 @@ internal sealed class ZonePlan
         {
             if (heir.Length > 0)
             {
-                changes.Add(new(server, new(ReasonCode.Unhealthy, $"it is not healthy, and {heir} votes for zone {_name}")));
+                changes.Add(new(server, new(ReasonCode.Unhealthy,
+                    $"it is not healthy, and {heir} is the voter of zone {_name}")));
             }
             else if (areCleanedUp && IsLost && !server.IsAlive)
             {

@@ -89,7 +89,7 @@ public sealed class Configuration
 
             if (!ids.Add(server.Id) || !addresses.Add(server.Address))
             {
-                throw new ArgumentException($"{server.Id} at {server.Address} stands twice", nameof(servers));
+                throw new ArgumentException($"{server.Id} at {server.Address} appears twice", nameof(servers));
             }
 
             VoterCount += server.Suffrage == Suffrage.Voter ? 1 : 0;

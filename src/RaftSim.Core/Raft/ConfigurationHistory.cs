@@ -43,7 +43,7 @@ internal sealed class ConfigurationHistory
     /// <summary>Records that a configuration was appended to the log.</summary>
     public void Append(LogIndex index, Configuration configuration)
     {
-        Invariant.Require(index > LatestIndex, "configurations are appended in log order");
+        Invariant.Require(index > LatestIndex, "configurations must be appended in log order");
         _entries.Add((index, configuration));
     }
 

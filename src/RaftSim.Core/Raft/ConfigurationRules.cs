@@ -17,7 +17,7 @@ public static class ConfigurationRules
     {
         if (change.Server.IsNone)
         {
-            throw new ArgumentException("a change names a server", nameof(change));
+            throw new ArgumentException("a change must name a server", nameof(change));
         }
 
         changed = configuration;
@@ -65,7 +65,7 @@ public static class ConfigurationRules
                         ? With(configuration.Absent, configuration.Servers[i], change.IsReplica) : configuration.Absent);
                 return ProposeResult.Accepted;
             default:
-                throw new ArgumentException($"{change.Kind} is no kind of change", nameof(change));
+                throw new ArgumentException($"{change.Kind} is not a valid kind of change", nameof(change));
         }
     }
 
@@ -74,7 +74,7 @@ public static class ConfigurationRules
     {
         if (change.Address.IsNone)
         {
-            throw new ArgumentException($"{change.Server} is added without an address", nameof(change));
+            throw new ArgumentException($"{change.Server} cannot be added without an address", nameof(change));
         }
 
         for (int i = 0; i < configuration.Servers.Length; i++)

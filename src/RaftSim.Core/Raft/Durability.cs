@@ -139,7 +139,7 @@ internal sealed class Durability(LogIndex recoveredLast)
         while (_count > 0 && _underWay[_start].Sequence <= sequence)
         {
             LogIndex last = _underWay[_start].Last;
-            Invariant.Require(last >= DurableIndex, "what is durable stays durable");
+            Invariant.Require(last >= DurableIndex, "the durable index must not decrease");
             DurableIndex = last;
             _start = (_start + 1) % _underWay.Length;
             _count--;

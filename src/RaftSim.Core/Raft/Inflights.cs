@@ -18,7 +18,7 @@ internal sealed class Inflights(int appendsMax)
     /// <summary>Records that another Append was sent. Its last index is higher than that of the previous one.</summary>
     public void Add(LogIndex last)
     {
-        Invariant.Require(!IsFull, "the window bounds what is in flight");
+        Invariant.Require(!IsFull, "the messages in flight must fit into the window");
         if (Count == _ring.Length)
         {
             Grow();

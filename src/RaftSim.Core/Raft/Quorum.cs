@@ -16,7 +16,7 @@ internal static class Quorum
     public static T Reached<T>(Span<T> values)
         where T : struct, IComparable<T>
     {
-        Invariant.Require(!values.IsEmpty, "a majority of nobody decides nothing");
+        Invariant.Require(!values.IsEmpty, "a quorum needs at least one voter");
         if (values.Length <= InsertionSortMax)
         {
             SortFew(values);

@@ -68,7 +68,7 @@ internal sealed class RaftLog
     /// </summary>
     public void Compact(LogIndex through)
     {
-        Invariant.Require(through >= Start.Index && through <= LastIndex, "a log is compacted inside itself");
+        Invariant.Require(through >= Start.Index && through <= LastIndex, "the compaction index must be in the log");
         Start = new LogPosition(through, TermAt(through));
         int dropped = 0;
         while (dropped < _chunkCount && _chunks[dropped].First + (ulong)_chunks[dropped].Count <= through.Next)
@@ -85,8 +85,8 @@ internal sealed class RaftLog
     /// <summary>Appends the next entry. Its term must be at least that of the last one.</summary>
     public void Append(in LogEntry entry)
     {
-        Invariant.Require(entry.Index == LastIndex.Next, "entries are appended without a gap");
-        Invariant.Require(entry.Term >= LastTerm && entry.Term > Term.Zero, "terms never fall along the log");
+        Invariant.Require(entry.Index == LastIndex.Next, "entries must be appended without a gap");
+        Invariant.Require(entry.Term >= LastTerm && entry.Term > Term.Zero, "terms in the log must not decrease");
         if (_tailIsSealed || _chunks[_chunkCount - 1].Count == _chunks[_chunkCount - 1].Entries.Length)
         {
             AddChunk();
@@ -103,7 +103,7 @@ internal sealed class RaftLog
     /// </summary>
     public void Truncate(LogIndex from)
     {
-        Invariant.Require(from > Start.Index && from <= LastIndex, "only entries that are there can be dropped");
+        Invariant.Require(from > Start.Index && from <= LastIndex, "only existing entries can be truncated");
         while (_chunkCount > 0 && _chunks[_chunkCount - 1].First >= from)
         {
             _chunks[--_chunkCount] = default;
@@ -183,7 +183,7 @@ internal sealed class RaftLog
 
     private ref readonly Chunk ChunkOf(LogIndex index)
     {
-        Invariant.Require(index > Start.Index && index <= LastIndex, "the index lies in the log");
+        Invariant.Require(index > Start.Index && index <= LastIndex, "the index must be in the log");
         int low = 0;
         int high = _chunkCount - 1;
         if (_chunks[high].First <= index)

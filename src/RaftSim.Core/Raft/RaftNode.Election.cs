@@ -118,7 +118,7 @@ public sealed partial class RaftNode
     {
         // A vote for itself is a vote, too. The election timer is long enough to keep this server from voting before
         // its promise ends.
-        Invariant.Require(isTransfer || !AreVotesBarred, "who has promised not to vote does not campaign");
+        Invariant.Require(isTransfer || !AreVotesBarred, "a server that has promised not to vote must not campaign");
         SetRole(RaftRole.Candidate);
         SetTerm(_term.Next, _options.Self);
 
@@ -232,8 +232,9 @@ public sealed partial class RaftNode
 
     private void BecomeLeader()
     {
-        Invariant.Require(_role == RaftRole.Candidate, "only a candidate is elected");
-        Invariant.Require(_durability.HardStateIsDurable, "a leader's term is durable, so its messages need not wait");
+        Invariant.Require(_role == RaftRole.Candidate, "only a candidate can be elected");
+        Invariant.Require(_durability.HardStateIsDurable,
+            "a leader's term must be durable, because its messages do not wait for the disk");
         SetRole(RaftRole.Leader);
         SetLeader(_options.Self);
         _progress.Clear();
@@ -336,7 +337,8 @@ public sealed partial class RaftNode
 
     private void SetTerm(Term term, ServerId vote)
     {
-        Invariant.Require(term > _term || (term == _term && _vote.IsNone), "one vote for each term, and no way back");
+        Invariant.Require(term > _term || (term == _term && _vote.IsNone),
+            "the term must not decrease, and a vote must not change within a term");
         if (term > _term)
         {
             _outbox.DropHeld();

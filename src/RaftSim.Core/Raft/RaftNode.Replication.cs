@@ -382,7 +382,7 @@ public sealed partial class RaftNode
 
     private void TruncateLog(LogIndex from)
     {
-        Invariant.Require(from > _commit, "what is committed is never dropped");
+        Invariant.Require(from > _commit, "committed entries must not be truncated");
         _log.Truncate(from);
         _durability.Truncated(from);
         _changes |= RaftChanges.Truncated;

@@ -30,7 +30,7 @@ public sealed partial class RaftNode
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         SetNow(now);
-        Invariant.Require(snapshot.Last.Index <= _applied, "only what is applied can be in a snapshot");
+        Invariant.Require(snapshot.Last.Index <= _applied, "only applied entries can be in a snapshot");
         if (snapshot.Last.Index > SnapshotEnd.Index)
         {
             _snapshot = snapshot;
@@ -124,7 +124,7 @@ public sealed partial class RaftNode
 
     private void OfferSnapshot(Progress p)
     {
-        Invariant.Require(_snapshot is not null, "a snapshot holds what the log has lost");
+        Invariant.Require(_snapshot is not null, "a snapshot must cover the compacted entries");
         Post(new()
         {
             Kind = RaftMessageKind.Snapshot, From = _options.Self, To = p.Id, Term = _term, AddedAt = p.AddedAt,
@@ -180,7 +180,8 @@ public sealed partial class RaftNode
             _configurations.Restart(snapshot.ConfigurationIndex, _options.Codec.Decode(snapshot.Configuration));
         }
 
-        Invariant.Require(recovered.LogStart.Index <= SnapshotEnd.Index, "a snapshot holds what the log does not begin with");
+        Invariant.Require(recovered.LogStart.Index <= SnapshotEnd.Index,
+            "a snapshot must cover the entries before the start of the log");
         foreach (LogEntry entry in recovered.Entries)
         {
             _log.Append(entry);

@@ -215,7 +215,7 @@ public sealed partial class RaftNode : IConsensus
         SetNow(now);
         if (batch.IsEmpty)
         {
-            throw new ArgumentException("nothing is proposed", nameof(batch));
+            throw new ArgumentException("a proposal needs at least one command", nameof(batch));
         }
 
         if (_role != RaftRole.Leader)
@@ -251,7 +251,7 @@ public sealed partial class RaftNode : IConsensus
     public void Applied(LogIndex through, MonoTime now)
     {
         SetNow(now);
-        Invariant.Require(through <= _handedOut, "only what was handed out can be applied");
+        Invariant.Require(through <= _handedOut, "only entries that were handed out can be applied");
         _applied = LogIndex.Max(_applied, through);
         _configurations.ForgetBefore(_applied);
     }

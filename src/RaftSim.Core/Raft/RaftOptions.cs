@@ -31,7 +31,7 @@ public sealed record RaftOptions
     /// How long the leader must be silent, at least, before a server campaigns. The actual timeout is random, up to
     /// twice as long. Positive; default 1 s. Source: dissertation §3.4; HashiCorp's default election timeout.
     /// </summary>
-    [Description("Shortest silence of the leader before an election")]
+    [Description("Minimum time without leader contact before an election starts")]
     public Duration ElectionTimeout { get; init; } = Duration.Seconds(1);
 
     /// <summary>
@@ -41,41 +41,41 @@ public sealed record RaftOptions
     public Duration HeartbeatInterval { get; init; } = Duration.Milliseconds(50);
 
     /// <summary>Maximum number of entries in one Append. 1 to 4096; default 256.</summary>
-    [Description("Most log entries in one message to a follower")]
+    [Description("Maximum number of log entries in one message to a follower")]
     public int AppendEntriesMax { get; init; } = 256;
 
     /// <summary>
     /// Maximum number of payload bytes in one Append, which always has at least one entry. Positive; default 1 MiB.
     /// </summary>
-    [Description("Most bytes of entries in one message, but always at least one entry")]
+    [Description("Maximum bytes of entries in one message; at least one entry is always sent")]
     public int AppendBytesMax { get; init; } = 1 << 20;
 
     /// <summary>Maximum number of Appends in flight to one follower. Positive; default 64.</summary>
-    [Description("Most messages with entries under way to one follower")]
+    [Description("Maximum number of append messages in flight to one follower")]
     public int InflightAppendsMax { get; init; } = 64;
 
     /// <summary>
     /// Maximum number of entries that wait to be committed; beyond it, proposals are refused. Positive; default 65,536.
     /// They are also refused while the waiting entries total 1 GiB or more.
     /// </summary>
-    [Description("Most entries that wait to be committed before new ones are refused")]
+    [Description("Maximum number of uncommitted entries; further ones are refused")]
     public int UncommittedEntriesMax { get; init; } = 65_536;
 
     /// <summary>
     /// Maximum number of entries to keep before a snapshot for followers that lag. A follower that is further behind
     /// gets the snapshot. Default 10,240. Source: HashiCorp's TrailingLogs.
     /// </summary>
-    [Description("Most entries kept before a snapshot for servers that lag")]
+    [Description("Maximum number of entries kept before a snapshot, for lagging servers")]
     public ulong TrailingEntries { get; init; } = 10_240;
 
     /// <summary>
     /// Maximum number of payload bytes in the entries that are kept before a snapshot. Not negative; default 64 MiB.
     /// </summary>
-    [Description("Most bytes of the entries kept before a snapshot")]
+    [Description("Maximum bytes of the entries kept before a snapshot")]
     public long TrailingBytes { get; init; } = 64L << 20;
 
     /// <summary>How many entries a server may be behind the leader and still be promoted; default 250.</summary>
-    [Description("Most entries that a server may be behind the leader and still be promoted")]
+    [Description("Maximum number of entries that a server may be behind the leader and still be promoted")]
     public ulong PromoteLagMax { get; init; } = 250;
 
     /// <summary>
@@ -93,7 +93,7 @@ public sealed record RaftOptions
     /// value. 0 to 200,000; default 100,000 (10 percent), which is more than time services use to correct clocks
     /// gradually (chrony: up to 83,333).
     /// </summary>
-    [Description("With read leases: how many millionths a clock may run fast or slow")]
+    [Description("With read leases: maximum clock drift, in parts per million")]
     public int ClockDriftPpmMax { get; init; } = ClockDriftPpmDefault;
 
     /// <summary>

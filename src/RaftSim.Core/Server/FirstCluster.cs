@@ -115,12 +115,12 @@ public sealed class FirstCluster
 
         if (!string.Equals(announcement.Region, _region, StringComparison.Ordinal))
         {
-            return $"is of region {announcement.Region}, not {_region}";
+            return $"is in region {announcement.Region}, not {_region}";
         }
 
         if (announcement.PeerListHash != ListHash)
         {
-            return "was told of other servers";
+            return "has a different list of peers";
         }
 
         // With many servers, each one announces itself many times before all agree. A server that agrees already is not
@@ -131,7 +131,7 @@ public sealed class FirstCluster
             return null;
         }
 
-        return "has not met everybody yet";
+        return "has not reached all peers yet";
     }
 
     private static ulong HashOf(IReadOnlyList<ServerAddress> addresses)

@@ -21,7 +21,7 @@ public interface IStateMachine
     /// receives the message, and nothing else happens. Default: no queries are answered.
     /// </summary>
     void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        throw new NotSupportedException($"{GetType().Name} answers no queries");
+        throw new NotSupportedException($"{GetType().Name} does not support queries");
 
     /// <summary>
     /// Captures the current state between two commands, without copying much, because the state is read while later
@@ -40,7 +40,7 @@ public interface IStateMachine
     /// machine of this kind has been captured. Two restores may be open at a time, and at most one of them is
     /// committed. Default: throws <see cref="NotSupportedException"/>.
     /// </summary>
-    ISnapshotSink BeginRestore() => throw new NotSupportedException($"{GetType().Name} restores no snapshots");
+    ISnapshotSink BeginRestore() => throw new NotSupportedException($"{GetType().Name} cannot restore snapshots");
 }
 
 /// <summary>

@@ -87,7 +87,7 @@ internal sealed class JoinAttempt
             joined++;
             if (!outcome.IsSettled)
             {
-                problems.Add($"{address} has answered, and the admission is under way");
+                problems.Add($"{address} has answered, and admission is in progress");
             }
         }
 

@@ -147,7 +147,7 @@ public sealed class LogContents
 
                 break;
             default:
-                throw new InvariantException($"its kind {(byte)entry.Kind} is not known");
+                throw new InvariantException($"its kind {(byte)entry.Kind} is unknown");
         }
     }
 

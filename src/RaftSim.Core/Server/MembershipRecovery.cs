@@ -143,12 +143,12 @@ public sealed record MembershipRecovery
         string latest = $"the latest configuration in its log, at index {contents.ConfigurationIndex}";
         if (!before.TryFind(reading.Id, out ConfiguredServer self))
         {
-            return $"server {reading.Id} is not in {latest}: it was removed, so go to one that is";
+            return $"server {reading.Id} is not in {latest}: it was removed; recover from a server that is listed there";
         }
 
         if (self.Disk != reading.Disk)
         {
-            return $"{latest}, knows server {reading.Id} with the disk {self.Disk}, but this is disk {reading.Disk}";
+            return $"{latest}, lists server {reading.Id} with disk {self.Disk}, but this is disk {reading.Disk}";
         }
 
         ServerAddress moved = MovedTo(before, self, listed);
@@ -157,7 +157,7 @@ public sealed record MembershipRecovery
         {
             if (address != moved && !before.Servers.ToArray().Any(server => server.Address.IsSameAs(address)))
             {
-                return $"{address} is not in {latest}; there are {there}";
+                return $"{address} is not in {latest}; it lists {there}";
             }
         }
 
@@ -167,6 +167,6 @@ public sealed record MembershipRecovery
         }
 
         bool isSame = moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;
-        return isSame ? $"these are the voters of {latest}, already: there is nothing to recover" : "";
+        return isSame ? $"these are already the voters of {latest}: there is nothing to recover" : "";
     }
 }

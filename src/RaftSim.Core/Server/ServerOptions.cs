@@ -62,18 +62,18 @@ public sealed record ServerOptions
     public AutopilotConfig InitialAutopilot { get; init; } = AutopilotConfig.Default;
 
     /// <summary>Time between autopilot states. Positive; default 2 s.</summary>
-    [Description("Time between judgements of health")]
+    [Description("Time between autopilot's health checks")]
     public Duration AutopilotStateInterval { get; init; } = Duration.Seconds(2);
 
     /// <summary>Time between reconcile and prune rounds. Positive; default 10 s.</summary>
-    [Description("Time between rounds of promotion and pruning")]
+    [Description("Time between autopilot's rounds of promotion and cleanup")]
     public Duration AutopilotReconcileInterval { get; init; } = Duration.Seconds(10);
 
     /// <summary>
     /// Whether this server's autopilot promotes, demotes and removes servers and moves leadership while this server
     /// leads. It judges health in any case. Default: true. Source: raft-autopilot, EnableReconciliation.
     /// </summary>
-    [Description("Promote, demote, prune and move leadership; false: only judge health")]
+    [Description("Let autopilot promote, demote and remove servers and transfer leadership; if false, it only checks health")]
     public bool ReconciliationEnabled { get; init; } = true;
 
     /// <inheritdoc cref="RaftOptions.ElectionTimeout"/>
@@ -135,7 +135,7 @@ public sealed record ServerOptions
     /// <summary>
     /// Time between announcements to the leader, or to all listed servers while there is no leader. Positive; default 1 s.
     /// </summary>
-    [Description("Time between a server's announcements of itself")]
+    [Description("Time between a server's announcements to its peers")]
     public Duration AnnounceInterval { get; init; } = Duration.Seconds(1);
 
     /// <summary>
@@ -146,7 +146,7 @@ public sealed record ServerOptions
     public Duration FormationDelay { get; init; }
 
     /// <summary>Silence after which the leader treats a server as failed. Positive; default 5 s.</summary>
-    [Description("Silence after which a server is treated as failed")]
+    [Description("Time without contact after which a server is treated as failed")]
     public Duration FailureTimeout { get; init; } = Duration.Seconds(5);
 
     /// <summary>
@@ -160,18 +160,18 @@ public sealed record ServerOptions
     /// <summary>
     /// How long a request that was sent or proposed waits before its outcome counts as unknown. Positive; default 10 s.
     /// </summary>
-    [Description("How long a request waits before its outcome counts as unknown")]
+    [Description("How long a request waits before its outcome is reported as unknown")]
     public Duration RequestTimeout { get; init; } = Duration.Seconds(10);
 
     /// <summary>The size of a log segment in bytes. 4 KiB to 1 GiB; default 64 MiB.</summary>
-    [Description("Bytes of one segment of the log; at most 1 MiB in memory")]
+    [Description("Size of a log segment in bytes; at most 1 MiB for a log in memory")]
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>
     /// The number of entries applied since the last snapshot that makes another one due. At least 1; default 8,192. Not
     /// used if the state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
     /// </summary>
-    [Description("Entries after which a snapshot is taken")]
+    [Description("Number of entries after which a snapshot is taken")]
     public ulong SnapshotEntries { get; init; } = 8_192;
 
     /// <summary>The number of bytes in such entries that makes another snapshot due. At least 1; default 64 MiB.</summary>
@@ -179,7 +179,7 @@ public sealed record ServerOptions
     public long SnapshotBytes { get; init; } = 64L << 20;
 
     /// <summary>The number of content bytes in each chunk of a snapshot. 64 to 4 MiB; default 256 KiB.</summary>
-    [Description("Bytes of content in each chunk of a snapshot")]
+    [Description("Size of a snapshot chunk in bytes")]
     public int SnapshotChunkBytes { get; init; } = 256 << 10;
 
     /// <inheritdoc cref="RaftOptions.TrailingEntries"/>
@@ -280,7 +280,7 @@ public sealed record ServerOptions
             $"must not be given together with {nameof(Peers)}: a server joins a cluster or forms one");
         problems.Check(join.All(static address => !address.IsNone), nameof(Join), string.Join(", ", join), "must not be empty");
         problems.Check(join.Count == 0 || join.Any(address => !address.IsSameAs(Address)), nameof(Join), string.Join(", ", join),
-            "must name another server than this one");
+            "must name a server other than this one");
     }
 
     private static bool IsName(string? text) => !string.IsNullOrEmpty(text)

@@ -66,7 +66,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
         while (!_hasAll && bytes.Length > 0)
         {
             bytes = bytes[_part.Take(bytes)..];
-            Invariant.Require(_part.Broken is null, "a session in a snapshot has a length");
+            Invariant.Require(_part.Broken is null, "a session in a snapshot must have a length");
             if (_part.IsWhole)
             {
                 TakePart();
@@ -81,7 +81,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
 
     public void Verify()
     {
-        Invariant.Require(_hasAll, "a snapshot holds all of its sessions");
+        Invariant.Require(_hasAll, "a snapshot must contain all of its sessions");
         inner.Verify();
     }
 
@@ -99,7 +99,8 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
     private void TakePart()
     {
         _hasAll = _part.Bytes.IsEmpty;
-        Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax, "a snapshot holds no more sessions than can be open");
+        Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax,
+            "a snapshot must not contain more sessions than can be open");
         if (!_hasAll && SessionMap.Decode(_part.Bytes) is var session && table is not null)
         {
             _sessions.Add(session);

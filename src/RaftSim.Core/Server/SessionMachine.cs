@@ -96,7 +96,7 @@ public sealed class SessionMachine(IStateMachine machine)
                 {
                     return new ApplyResult(
                         entry.Index,
-                        Encoding.UTF8.GetBytes($"the state is of {name}, but this cluster runs {Inner.SnapshotName}"),
+                        Encoding.UTF8.GetBytes($"the state belongs to {name}, but this cluster runs {Inner.SnapshotName}"),
                         ApplyOutcome.RestoreRefused);
                 }
 
@@ -105,7 +105,8 @@ public sealed class SessionMachine(IStateMachine machine)
                 TakeRestore()?.Dispose();
                 break;
             case RestoreVerb.Commit:
-                Invariant.Require(_restoreProblem is null && _restoring is not null, _restoreProblem ?? "a restore was begun");
+                Invariant.Require(_restoreProblem is null && _restoring is not null, _restoreProblem ?? "a "
+                    + "restore must be in progress");
                 _restoring.Commit();
                 TakeRestore()!.Dispose();
                 break;

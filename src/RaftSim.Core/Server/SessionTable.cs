@@ -70,7 +70,7 @@ internal sealed class SessionTable
                 Drop(session);
                 return new ApplyResult(index, default);
             default:
-                throw new InvariantException($"entry {index} does {use.Verb} with a session");
+                throw new InvariantException($"entry {index} has the unknown session operation {use.Verb}");
         }
     }
 

@@ -36,7 +36,7 @@ public abstract class SimpleStateMachine : IStateMachine
 
     /// <inheritdoc/>
     public virtual void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        throw new NotSupportedException($"{GetType().Name} answers no queries");
+        throw new NotSupportedException($"{GetType().Name} does not support queries");
 
     /// <summary>Writes the whole state, in a form that <see cref="Load"/> reads. It must not change the state.</summary>
     /// <param name="state">Receives the state.</param>
@@ -94,7 +94,7 @@ public abstract class SimpleStateMachine : IStateMachine
             catch (Exception e)
             {
                 throw new StateLostException(
-                    $"{machine.GetType().Name} cannot load the state that it has saved itself: {e.Message}", e);
+                    $"{machine.GetType().Name} cannot load its own saved state: {e.Message}", e);
             }
         }
     }

@@ -80,7 +80,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 Release(TakeSink());
                 return null;
             case SnapshotOpKind.Restore or SnapshotOpKind.CommitRestore:
-                Invariant.Require(_sink is not null, "a snapshot is only restored after BeginRestore");
+                Invariant.Require(_sink is not null, "BeginRestore must be called before a snapshot is restored");
                 break;
         }
 
@@ -124,7 +124,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 TakeCaptured()?.Dispose();
                 if (machine.Capture() is not { } source)
                 {
-                    return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} takes no snapshots");
+                    return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} does not support snapshots");
                 }
 
                 _captured = (op.Number, new WholeReads(source));
@@ -132,7 +132,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             case SnapshotOpKind.CaptureCopy:
                 if (machine.Capture() is not { } copy)
                 {
-                    return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} takes no snapshots");
+                    return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} does not support snapshots");
                 }
 
                 _copies.Add(op.Number, new WholeReads(copy));
@@ -156,7 +156,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
                 break;
             default:
-                throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a step of a snapshot");
+                throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a snapshot step");
         }
 
         return new SnapshotOpResult(op.Kind, length);

@@ -29,18 +29,18 @@ internal static class FileHead
     {
         if (file.Length < headBytes)
         {
-            return $"the file ends inside its head of {headBytes} bytes";
+            return $"the file ends inside its header of {headBytes} bytes";
         }
 
         if (BinaryPrimitives.ReadUInt64LittleEndian(file) != magic)
         {
-            return $"this is not the head of a {kind}";
+            return $"this is not the header of a {kind}";
         }
 
         uint found = BinaryPrimitives.ReadUInt32LittleEndian(file[VersionOffset..]);
         if (found != version)
         {
-            return $"format version {found} is not known (this program knows {version})";
+            return $"format version {found} is not supported (this program supports {version})";
         }
 
         Span<byte> copy = stackalloc byte[headBytes];
@@ -48,7 +48,7 @@ internal static class FileHead
         copy.Slice(ChecksumOffset, sizeof(uint)).Clear();
         return Crc32C.Compute(copy) == BinaryPrimitives.ReadUInt32LittleEndian(file[ChecksumOffset..])
             ? null
-            : $"the checksum of the {kind[(kind.LastIndexOf(' ') + 1)..]}'s head does not match";
+            : $"the checksum of the {kind[(kind.LastIndexOf(' ') + 1)..]} header does not match";
     }
 
     /// <summary>

@@ -25,7 +25,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
     {
         if (batch.HardState is { } hard)
         {
-            Invariant.Require(hard.Term >= HardState.Term, "the stored term must not fall");
+            Invariant.Require(hard.Term >= HardState.Term, "the stored term must not decrease");
         }
 
         return new(batch.Cluster ?? Cluster, batch.HardState ?? HardState, EndWith(batch));
@@ -36,7 +36,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
         LogPosition last = batch.RestartAt ?? Last;
         if (batch.TruncateFrom is { } from)
         {
-            Invariant.Require(from > LogIndex.Zero && from <= last.Index.Next, "a log is cut inside itself");
+            Invariant.Require(from > LogIndex.Zero && from <= last.Index.Next, "the truncation index must be in the log");
             last = from > last.Index ? last : new(from.Previous, Term.Zero);
         }
 
@@ -44,7 +44,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
         {
             foreach (ref readonly LogEntry entry in slice.Span)
             {
-                Invariant.Require(entry.Index == last.Index.Next, "entries follow each other without a gap");
+                Invariant.Require(entry.Index == last.Index.Next, "entries must follow each other without a gap");
                 last = new(entry.Index, entry.Term);
             }
         }

@@ -50,7 +50,7 @@ public sealed class LogReader
     {
         if (_ticket != 0)
         {
-            throw new InvalidOperationException("a log is read once");
+            throw new InvalidOperationException("a log can be read only once");
         }
 
         Submit(DiskOpKind.List);
@@ -59,7 +59,7 @@ public sealed class LogReader
     /// <summary>Handles the completion of the current disk operation.</summary>
     public void Complete(in DiskCompletion completion)
     {
-        Invariant.Require(completion.Ticket == _ticket, "a disk completes in the order of submission");
+        Invariant.Require(completion.Ticket == _ticket, "a disk must complete operations in the order of submission");
         if (completion.Status != DiskStatus.Ok)
         {
             FileId file = _isAtSnapshot ? _snapshotFile!.Value : default;

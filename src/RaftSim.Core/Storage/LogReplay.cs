@@ -116,14 +116,14 @@ internal sealed class LogReplay
 
         AppendedFrom = LastIndex.Next;
         string? broken = parts.HasFlag(FrameBuffer.Parts.Entries) ? ApplyEntries(ref reader) : null;
-        return broken ?? (reader.IsAtEnd ? null : "the batch is not as long as its parts");
+        return broken ?? (reader.IsAtEnd ? null : "the length of the batch does not match its parts");
     }
 
     private string? Cut(LogIndex from)
     {
         if (from <= _startsAnewBehind || from > LastIndex.Next)
         {
-            return $"the log goes from index {_startsAnewBehind.Next} to {LastIndex} and cannot be cut from {from} on";
+            return $"the log goes from index {_startsAnewBehind.Next} to {LastIndex} and cannot be truncated at {from}";
         }
 
         if (from <= _start.Index)
@@ -169,7 +169,7 @@ internal sealed class LogReplay
             if (kind > EntryKind.Configuration)
             {
                 // Never skip an unknown entry: everything after it may depend on what a later version wrote there.
-                return $"entry {LastIndex.Next} is of the unknown kind {(byte)kind}";
+                return $"entry {LastIndex.Next} has the unknown kind {(byte)kind}";
             }
 
             if (payload.Length > end - _payloadsUsed)

@@ -77,7 +77,7 @@ internal sealed class SegmentChain(ServerId requested = default)
 
     /// <summary>Takes the length of the current segment; returns false if the log is refused.</summary>
     internal bool TakeLength(long length) =>
-        length <= Array.MaxLength || Refuse(File, 0, $"no segment is {length} bytes long");
+        length <= Array.MaxLength || Refuse(File, 0, $"a length of {length} bytes is too large for a segment");
 
     /// <summary>
     /// Takes the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if the log
@@ -90,7 +90,7 @@ internal sealed class SegmentChain(ServerId requested = default)
         end = default;
         if (read != bytes.Length)
         {
-            return Refuse(File, read, $"the file has {bytes.Length} bytes, but they end here");
+            return Refuse(File, read, $"the file has {bytes.Length} bytes, but reading stopped here");
         }
 
         if (!CheckHeader(bytes, out header))
@@ -129,7 +129,7 @@ internal sealed class SegmentChain(ServerId requested = default)
         {
             if (!requested.IsNone && requested != header.Id)
             {
-                return Refuse(File, 0, $"this folder belongs to server {header.Id}, not to {requested} as asked for");
+                return Refuse(File, 0, $"this folder belongs to server {header.Id}, not to the requested server {requested}");
             }
 
             Id = header.Id;
@@ -142,18 +142,19 @@ internal sealed class SegmentChain(ServerId requested = default)
         else if (header.Id != Id || header.Disk != Disk)
         {
             return Refuse(
-                File, 0, $"the segment is of server {header.Id}, disk {header.Disk}; the log of {Id}, disk {Disk}");
+                File, 0,
+                    $"the segment belongs to server {header.Id}, disk {header.Disk}, but the log to server {Id}, disk {Disk}");
         }
 
         if (header.FirstOrdinal != Replay.NextOrdinal)
         {
-            string what = $"frame {Replay.NextOrdinal} is wanted, but {File} begins with {header.FirstOrdinal}";
+            string what = $"frame {Replay.NextOrdinal} is expected, but {File} begins with {header.FirstOrdinal}";
             return _at == 0
                 ? Refuse(File, 0, what)
                 : Refuse(
                     LogFormat.NameOf(_numbers[_at - 1]),
                     _lastEnd.Offset,
-                    $"{_lastEnd.Damage ?? "the frames end"}; {what}, which proves that all before was synced");
+                    $"{_lastEnd.Damage ?? "the frames end"}; {what}, which proves that all earlier frames were synced");
         }
 
         LogIndex before = header.Before.Last.Index;
@@ -170,7 +171,7 @@ internal sealed class SegmentChain(ServerId requested = default)
 
         if (end.FilledTo > length)
         {
-            return Refuse(File, length, $"the file ends here, but it once had {end.FilledTo} bytes, synced");
+            return Refuse(File, length, $"the file ends here, but {end.FilledTo} bytes had been synced");
         }
 
         // Never cut off what was synced, because other servers rely on it. A cluster would forget what it has acknowledged.
@@ -180,7 +181,7 @@ internal sealed class SegmentChain(ServerId requested = default)
             return Refuse(
                 File,
                 end.Offset,
-                $"{what}; frame {Replay.NextOrdinal} belongs here, and offset {end.Witness} says that all up to "
+                $"{what}; frame {Replay.NextOrdinal} belongs here, and offset {end.Witness} records that everything up to "
                 + $"{end.SyncedThrough} was synced");
         }
 

@@ -74,12 +74,12 @@ internal static class SegmentReader
         if (!LogFormat.TryReadFrameHeader(rest, salt, offset, out header))
         {
             ReadOnlySpan<byte> head = rest[..Math.Min(rest.Length, LogFormat.FrameHeaderBytes)];
-            return head.ContainsAnyExcept((byte)0) ? "the checksum of the frame's head does not match" : null;
+            return head.ContainsAnyExcept((byte)0) ? "the checksum of the frame header does not match" : null;
         }
 
         if (header.Ordinal != ordinal || header.Kind is < FrameKind.Batch or > FrameKind.Continued)
         {
-            return $"there is frame {header.Ordinal} of kind {(byte)header.Kind}, not frame {ordinal}";
+            return $"found frame {header.Ordinal} of kind {(byte)header.Kind}, expected frame {ordinal}";
         }
 
         if (header.BodyLength < 0
@@ -90,7 +90,7 @@ internal static class SegmentReader
         }
 
         ReadOnlySpan<byte> body = rest[LogFormat.FrameHeaderBytes..LogFormat.FrameBytes(header.BodyLength)];
-        return Crc32C.Compute(body) == header.BodyChecksum ? null : "the checksum of the frame's body does not match";
+        return Crc32C.Compute(body) == header.BodyChecksum ? null : "the checksum of the frame body does not match";
     }
 
     // The head of a frame has its own checksum, which depends on its place. So what the head says was true when it was

@@ -141,7 +141,7 @@ public static class SnapshotFormat
         int chunkBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[80..]);
         if (length is < 0 or > Limits.ServerIdBytesMax || chunkBytes is < ChunkBytesMin or > ChunkBytesMax)
         {
-            return $"the snapshot's head is damaged: it names a server id of {length} bytes and chunks of {chunkBytes} bytes";
+            return $"the snapshot header is damaged: it names a server id of {length} bytes and chunks of {chunkBytes} bytes";
         }
 
         header = new(
@@ -166,7 +166,7 @@ public static class SnapshotFormat
 
         return header.Server == server && header.Disk == disk
             ? null
-            : $"the snapshot is of server {header.Server}, disk {header.Disk}; the log of {server}, disk {disk}";
+            : $"the snapshot belongs to server {header.Server}, disk {header.Disk}, but the log to server {server}, disk {disk}";
     }
 
     private static ulong Number(ReadOnlySpan<byte> bytes, int offset) =>

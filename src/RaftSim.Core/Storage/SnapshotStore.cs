@@ -129,9 +129,9 @@ public sealed class SnapshotStore
     /// </summary>
     public void Write(ReadOnlyMemory<byte> chunk)
     {
-        Invariant.Require(IsWriting && !_isLastWritten, "a chunk follows those before it");
+        Invariant.Require(IsWriting && !_isLastWritten, "chunks must be written in order");
         string? broken = SnapshotFormat.CheckChunk(chunk.Span, _writing, _nextChunk, out _, out bool isLast);
-        Invariant.Require(broken is null, "only a good chunk is written");
+        Invariant.Require(broken is null, "only a valid chunk can be written");
         long offset = SnapshotFormat.OffsetOf(_writing, _nextChunk++);
         _isLastWritten = isLast;
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, offset: offset, data: chunk);
@@ -196,7 +196,7 @@ public sealed class SnapshotStore
     public void Complete(in DiskCompletion completion)
     {
         Operation operation = _operations.Dequeue();
-        Invariant.Require(operation.Ticket == completion.Ticket, "a disk completes in the order of submission");
+        Invariant.Require(operation.Ticket == completion.Ticket, "a disk must complete operations in the order of submission");
         if (_failed)
         {
             return;

@@ -92,17 +92,17 @@ public sealed partial class WriteAheadLog
         ArgumentNullException.ThrowIfNull(options);
         if (options.SegmentBytes is < SegmentBytesMin or > SegmentBytesMax)
         {
-            throw new ArgumentException("a segment has from 4 KiB to 1 GiB", nameof(options));
+            throw new ArgumentException("the segment size must be 4 KiB to 1 GiB", nameof(options));
         }
 
         if (!IsStorable(options.NewId) || (!options.RequestedId.IsNone && !IsStorable(options.RequestedId)))
         {
-            throw new ArgumentException($"a server's id has from 1 to {Limits.ServerIdBytesMax} bytes", nameof(options));
+            throw new ArgumentException($"a server id must have 1 to {Limits.ServerIdBytesMax} bytes", nameof(options));
         }
 
         if (options.NewDisk.IsNone)
         {
-            throw new ArgumentException("a disk identity to store is needed", nameof(options));
+            throw new ArgumentException("a disk identity is required", nameof(options));
         }
 
         _disk = disk;
@@ -148,14 +148,15 @@ public sealed partial class WriteAheadLog
     /// <see cref="InvalidOperationException"/> at other times.
     /// </summary>
     public RecoveredState Recovered =>
-        _recovered ?? throw new InvalidOperationException("the recovered state is there from opening to the first append");
+        _recovered ?? throw new InvalidOperationException(
+            "the recovered state is available only between opening and the first append");
 
     /// <summary>Starts reading. Throws <see cref="InvalidOperationException"/> on a second call.</summary>
     public void Open()
     {
         if (_phase != Phase.New)
         {
-            throw new InvalidOperationException("a log is opened once");
+            throw new InvalidOperationException("a log can be opened only once");
         }
 
         _phase = Phase.Opening;
@@ -181,7 +182,7 @@ public sealed partial class WriteAheadLog
         }
 
         // Apply the same rules as recovery, so that nothing is written that recovery would refuse.
-        Invariant.Require(batch.Sequence > _lastSequence, "a batch's sequence must be above the one before");
+        Invariant.Require(batch.Sequence > _lastSequence, "a batch's sequence must be greater than the previous one");
         LogCheckpoint after = _appended.With(batch);
         _gathering.Add(batch, after);
         _appended = after;
@@ -231,7 +232,7 @@ public sealed partial class WriteAheadLog
         }
 
         Operation operation = _operations.Dequeue();
-        Invariant.Require(operation.Ticket == completion.Ticket, "a disk completes in the order of submission");
+        Invariant.Require(operation.Ticket == completion.Ticket, "a disk must complete operations in the order of submission");
         if (TryHold(operation, completion.Status))
         {
             RepeatRefused();

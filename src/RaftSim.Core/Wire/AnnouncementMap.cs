@@ -43,7 +43,7 @@ internal static class AnnouncementMap
 
     public static Announcement From(Proto.Announcement announcement)
     {
-        WireText.CheckCount(announcement.Met.Count, "servers met");
+        WireText.CheckCount(announcement.Met.Count, "known peers");
         return new()
         {
             Name = announcement.Name,

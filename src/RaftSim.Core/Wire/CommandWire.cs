@@ -116,7 +116,7 @@ internal static class CommandWire
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, bytes[body]);
                 return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory) { Id = id, Time = stamp };
             default:
-                throw new WireFormatException("no command in it, or one of an unknown kind");
+                throw new WireFormatException("the command is missing or of an unknown kind");
         }
     }
 

@@ -63,7 +63,7 @@ internal static class ConfigurationWire
                 EnvelopeWire.Parse(Proto.Configuration.Parser, WireDecoder.Versioned(bytes));
             WireText.CheckCount(configuration.Servers.Count, "servers");
             WireText.CheckCount(configuration.Absent.Count, "absent servers");
-            WireText.CheckCount(configuration.GivenUp.Count, "servers given up");
+            WireText.CheckCount(configuration.GivenUp.Count, "abandoned servers");
             return new([.. configuration.Servers.Select(server => From(server, share))])
             {
                 Upgrade = configuration.VotersBeforeUpgrade == 0 ? default : new(

@@ -124,7 +124,7 @@ internal static class EnvelopeWire
             case ServerMessageKind.SnapshotChunk:
                 return ServerMessage.Of(SnapshotMap.From(Parse(Proto.SnapshotChunk.Parser, bytes)));
             default:
-                throw new WireFormatException("no message in it, or one of an unknown kind");
+                throw new WireFormatException("the message is missing or of an unknown kind");
         }
     }
 

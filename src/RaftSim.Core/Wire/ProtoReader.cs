@@ -90,7 +90,7 @@ internal ref struct ProtoReader
 
         if (!Utf8.IsValid(utf8))
         {
-            Fail("a text is not UTF-8");
+            Fail("a string is not valid UTF-8");
         }
 
         string text = Encoding.UTF8.GetString(utf8);
@@ -118,7 +118,7 @@ internal ref struct ProtoReader
         ulong length = Varint();
         if (length > (ulong)(_bytes.Length - _at))
         {
-            Fail("a length reaches past the end");
+            Fail("a length exceeds the end of the message");
         }
 
         int start = Take((int)length);
@@ -143,7 +143,7 @@ internal ref struct ProtoReader
                 _ = Take(sizeof(uint));
                 break;
             default:
-                Fail("a field has no known type");
+                Fail("a field has an unknown type");
                 break;
         }
     }
@@ -189,7 +189,7 @@ internal ref struct ProtoReader
             }
         }
 
-        Fail("a number does not end");
+        Fail("a varint is too long");
         return 0;
     }
 }

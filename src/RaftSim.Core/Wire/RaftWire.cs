@@ -34,7 +34,7 @@ internal static class RaftWire
     {
         if (message.Kind is RaftMessageKind.None or > RaftMessageKind.StandBy)
         {
-            throw new ArgumentException($"{message.Kind} is no kind of Raft message", nameof(message));
+            throw new ArgumentException($"{message.Kind} is not a valid kind of Raft message", nameof(message));
         }
 
         long bytes = ProtoSize.Number(Kind, (ulong)message.Kind)
@@ -57,7 +57,7 @@ internal static class RaftWire
 
         if (message.Index.Value > ulong.MaxValue - (ulong)entries.Length)
         {
-            throw new ArgumentException($"entries behind {message.Index}", nameof(message));
+            throw new ArgumentException($"the entries after index {message.Index} exceed the largest index", nameof(message));
         }
 
         for (int i = 0; i < entries.Length; i++)
@@ -65,7 +65,7 @@ internal static class RaftWire
             if (entries[i].Index != message.Index + ((ulong)i + 1))
             {
                 throw new ArgumentException(
-                    $"entry {entries[i].Index} stands at place {i + 1} behind {message.Index}", nameof(message));
+                    $"entry {entries[i].Index} is at position {i + 1} after index {message.Index}", nameof(message));
             }
 
             bytes += ProtoSize.Bytes(Entries, MeasureEntry(entries[i]));

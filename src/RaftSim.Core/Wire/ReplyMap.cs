@@ -121,7 +121,7 @@ internal static class ReplyMap
             case Proto.ForwardedReply.ReplyOneofCase.Error:
                 return From(forwarded.Error);
             default:
-                throw new WireFormatException("no reply in it, or one of an unknown kind");
+                throw new WireFormatException("the reply is missing or of an unknown kind");
         }
     }
 

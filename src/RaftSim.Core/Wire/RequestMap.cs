@@ -154,7 +154,7 @@ internal static class RequestMap
             case Proto.ForwardedRequest.RequestOneofCase.Query:
                 return new QueryRequest(Short(forwarded.Query.Query), forwarded.Query.Stale);
             default:
-                throw new WireFormatException("no request in it, or one of an unknown kind");
+                throw new WireFormatException("the request is missing or of an unknown kind");
         }
     }
 

@@ -105,7 +105,7 @@ internal static class SnapshotMap
                 Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
             if (manifest.Content != Content)
             {
-                throw new WireFormatException($"its content is of kind {manifest.Content}, but this program knows {Content}");
+                throw new WireFormatException($"its content is of kind {manifest.Content}, but this program supports {Content}");
             }
 
             return new(

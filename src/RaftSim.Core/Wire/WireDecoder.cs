@@ -66,15 +66,15 @@ public sealed class WireDecoder
     {
         if (bytes.IsEmpty)
         {
-            throw new WireFormatException("no bytes at all");
+            throw new WireFormatException("the input is empty");
         }
 
         byte version = bytes.Span[0];
         if (version != WireCodec.Version)
         {
             throw new WireFormatException(version > WireCodec.Version
-                ? $"format version {version} is newer than {WireCodec.Version}, the newest known here"
-                : $"format version {version} never existed");
+                ? $"format version {version} is newer than {WireCodec.Version}, the newest supported version"
+                : $"format version {version} is not valid");
         }
 
         return bytes[1..];

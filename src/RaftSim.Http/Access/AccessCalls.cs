@@ -54,7 +54,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
             if (!reply.Applied)
             {
                 return conflict ?? (writes[0].Cas > 0
-                    ? Answer.Error(StatusCodes.Status409Conflict, $"not written: it has changed meanwhile, or {full}")
+                    ? Answer.Error(StatusCodes.Status409Conflict, $"not written: it was changed concurrently, or {full}")
                     : Answer.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {full}"));
             }
 

@@ -72,7 +72,8 @@ internal sealed class AccessSettings
             return rules;
         }
 
-        _warnings = [.. _warnings, $"Nomad would grant more by policy {UserText.Shown(name)}: use lower case, and each key once"];
+        _warnings = [.. _warnings,
+            $"Nomad would grant more rights with policy {UserText.Shown(name)}: use lower case, and each key once"];
         return rules with { Allows = old.Allows };
     }
 

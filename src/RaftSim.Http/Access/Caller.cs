@@ -21,7 +21,7 @@ internal sealed record Caller(Stored<StoredToken>? Token, AccessRights Rights)
     {
         null => "its token is unknown",
         _ when ReferenceEquals(Token, Anonymous) => "it has no token",
-        _ => $"its token {UserText.Shown(Token.What.Name)} ({(Token.Name.Length > 0 ? Token.Name : "of the settings")}) "
-            + (Has(AccessRights.Valid) ? "lacks the right" : "has expired"),
+        _ => $"its token {UserText.Shown(Token.What.Name)} ({(Token.Name.Length > 0 ? Token.Name : "from the settings")}) "
+            + (Has(AccessRights.Valid) ? "lacks the permission" : "has expired"),
     };
 }

@@ -53,7 +53,7 @@ internal sealed record EndpointAccess(AccessRights Read, AccessRights Write)
         string whole = path.StartsWith("/operator/", StringComparison.Ordinal) ? "/v1" + path : path;
         return _byPath.TryGetValue(whole, out EndpointAccess? access)
             ? access
-            : throw new InvalidOperationException($"{nameof(EndpointAccess)} does not say who may use {path}.");
+            : throw new InvalidOperationException($"{nameof(EndpointAccess)} has no access rule for {path}.");
     }
 
     /// <summary>Returns the right that a request with this method needs.</summary>

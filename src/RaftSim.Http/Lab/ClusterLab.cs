@@ -88,7 +88,7 @@ internal sealed class ClusterLab(
                 server.Reconnect();
                 return Task.CompletedTask;
             default:
-                throw new ArgumentOutOfRangeException(nameof(action), action, "is not for one server");
+                throw new ArgumentOutOfRangeException(nameof(action), action, "does not apply to a single server");
         }
     }
 
@@ -114,12 +114,12 @@ internal sealed class ClusterLab(
     {
         if (server.State != LocalServerState.Running)
         {
-            return $"{server.Name} cannot lead: it must be running and connected";
+            return $"{server.Name} cannot become the leader: it must be running and connected";
         }
 
         acted(server, LabAction.Lead);
         ServerReply reply = await server
             .RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null), cancellationToken).ConfigureAwait(false);
-        return reply is ErrorReply error ? $"{server.Name} does not lead: {error.Text}" : null;
+        return reply is ErrorReply error ? $"{server.Name} did not become the leader: {error.Text}" : null;
     }
 }

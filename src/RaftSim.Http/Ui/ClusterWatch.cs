@@ -222,12 +222,12 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            return new ErrorReply(ServerErrorKind.Refused, $"{Server.Name} does not answer");
+            return new ErrorReply(ServerErrorKind.Refused, $"{Server.Name} is not responding");
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             // A server of the program's own may throw anything. The next look may succeed.
-            return new ErrorReply(ServerErrorKind.Refused, $"{Server.Name} does not answer: {e.Message}");
+            return new ErrorReply(ServerErrorKind.Refused, $"{Server.Name} is not responding: {e.Message}");
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class LeaderChanges
         if (!leader.IsNone)
         {
             (NoneSince, IsLost, _lastHeardBy, _wasHeard) = (null, false, agent.Status.Self, true);
-            Tell(past, new PastEvent(now, Kind, leader.ToString(), $"{NameOf(leader, agent)} leads"));
+            Tell(past, new PastEvent(now, Kind, leader.ToString(), $"{NameOf(leader, agent)} is the leader"));
         }
         else
         {
@@ -42,7 +42,7 @@ internal sealed class LeaderChanges
             if (IsLost)
             {
                 string name = NameOf(agent.Status.Self, agent);
-                Tell(past, new PastEvent(NoneSince.Value, Kind, "", $"{name} hears no leader"));
+                Tell(past, new PastEvent(NoneSince.Value, Kind, "", $"{name} has no contact with a leader"));
             }
         }
     }

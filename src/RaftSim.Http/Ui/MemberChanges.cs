@@ -32,7 +32,7 @@ internal sealed class MemberChanges
 
         foreach (ServerView came in Without(members, before))
         {
-            past.Add(new PastEvent(now, "member", came.Id, $"{came.Name} came to the cluster"));
+            past.Add(new PastEvent(now, "member", came.Id, $"{came.Name} joined the cluster"));
         }
 
         _gone.RemoveAll(gone => gone.Time < now - PastHour.SpanMax || members.Any(server => IsSame(server.Id, gone.Id)));

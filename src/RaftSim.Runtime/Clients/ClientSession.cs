@@ -79,7 +79,7 @@ public sealed class ClientSession : IAsyncDisposable
         {
             SessionReply reply => (new ClientSession(servers, options, reply.Session), null),
             ErrorReply error => (null, error),
-            _ => throw new InvariantException($"a session is not opened by {opened}"),
+            _ => throw new InvariantException($"unexpected reply to opening a session: {opened}"),
         };
     }
 

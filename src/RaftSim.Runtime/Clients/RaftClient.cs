@@ -77,7 +77,7 @@ public sealed class RaftClient(IOperator server)
         CommandReply applied => applied.Result,
         QueryReply answer => answer.Result,
         ErrorReply error => throw RaftRequestException.Of(error),
-        _ => throw new InvariantException($"{reply.GetType().Name} does not answer a command or a query"),
+        _ => throw new InvariantException($"{reply.GetType().Name} is not a reply to a command or a query"),
     };
 
     /// <summary>Throws if every server would refuse the request because of its size.</summary>

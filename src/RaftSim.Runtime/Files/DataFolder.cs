@@ -42,7 +42,7 @@ public sealed class DataFolder : IDisposable
         {
             if (!Directory.EnumerateFiles(look._folder, "log-*.seg").Any())
             {
-                throw new DataFolderException(look._folder, "holds no log of a server");
+                throw new DataFolderException(look._folder, "contains no server log");
             }
         }
 

@@ -165,7 +165,7 @@ public sealed class FileDisk : IDisk, IDisposable
         // longer.
         if (_lost is not null)
         {
-            return new(op.Ticket, DiskStatus.Failed, Detail: "a sync failed before: " + _lost);
+            return new(op.Ticket, DiskStatus.Failed, Detail: "an earlier sync failed: " + _lost);
         }
 
         for (int repeats = 0; ; repeats++)

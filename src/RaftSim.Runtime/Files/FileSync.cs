@@ -76,7 +76,7 @@ internal static partial class FileSync
 
         if (errno != 0)
         {
-            string rule = isFolder && IsUnsupported(errno) ? "this file system cannot make names durable: " : "";
+            string rule = isFolder && IsUnsupported(errno) ? "this file system cannot sync directories: " : "";
             throw new IOException($"{rule}{TextOf(errno)}: {path}", errno);
         }
     }

@@ -27,7 +27,8 @@ internal sealed class ScratchFolder
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"no folder can be created in {System.IO.Path.GetTempPath()}: give a data folder, or set TMPDIR. {e.Message}", e);
+                $"no folder can be created in {System.IO.Path.GetTempPath()}: specify a data folder, or set TMPDIR. {e.Message}",
+                e);
         }
     }
 }

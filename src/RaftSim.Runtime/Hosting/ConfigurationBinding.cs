@@ -76,7 +76,7 @@ internal sealed class ConfigurationBinding
         if (unknown.Count > 0)
         {
             string more = unknown.Count > UnknownShownMax ? $" and {unknown.Count - UnknownShownMax} more" : "";
-            _problems.Add($"{string.Join(", ", unknown.Take(UnknownShownMax))}{more}: no such setting; known are "
+            _problems.Add($"{string.Join(", ", unknown.Take(UnknownShownMax))}{more}: no such setting; the settings are "
                 + string.Join(", ", settings.Select(setting => setting.Name)));
         }
     }

@@ -27,7 +27,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             problem = committed == LogIndex.Zero
-                ? $"{server.Name} got no answer from a leader"
+                ? $"{server.Name} received no answer from a leader"
                 : $"{server.Name} has applied the log up to {server.Status.Applied}, but {committed} is committed";
         }
 

@@ -306,7 +306,8 @@ public sealed class RaftServerOptions
 
         if (Transport is not null && Address.IsNone)
         {
-            problems.Add("Address: must be set when Transport is, because nothing else says where the server is reached");
+            problems.Add(
+                "Address: must be set when Transport is, because a custom transport does not provide the server's address");
         }
 
         problems.AddRange(Tls.Problems(Region).Select(static problem => $"{nameof(Tls)}:{problem}"));

@@ -143,7 +143,7 @@ public sealed partial class ServerHost
 
     // This is a broken invariant or an unexpected fault. The state cannot be trusted, so the server stops sending.
     private void Break(Exception reason) =>
-        Fail(new ServerFailedException($"{Name} is broken: {ServerLog.LineOf(reason)}", reason));
+        Fail(new ServerFailedException($"{Name} has failed: {ServerLog.LineOf(reason)}", reason));
 
     // Any thread may call this. The first reason is kept.
     private void Fail(Exception reason)

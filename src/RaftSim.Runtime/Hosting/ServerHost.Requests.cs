@@ -67,7 +67,7 @@ public sealed partial class ServerHost
         {
             if (_calls.Count >= Limits.PendingRequestsMax)
             {
-                return new ErrorReply(ServerErrorKind.Busy, $"{_calls.Count} requests are waiting already");
+                return new ErrorReply(ServerErrorKind.Busy, $"{_calls.Count} requests are already waiting");
             }
 
             bool isHeld = request is ProposeRequest && HoldsCommands;
@@ -137,7 +137,7 @@ public sealed partial class ServerHost
         foreach (Call call in left)
         {
             call.Answer(call.Request.IsWrite
-                ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: whether this was done is not known")
+                ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: the outcome is unknown")
                 : Unavailable(reason));
         }
     }

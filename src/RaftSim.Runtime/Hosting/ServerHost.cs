@@ -129,7 +129,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         {
             if (_hasStarted || _isStopping)
             {
-                throw new InvalidOperationException($"{Name} was started or stopped already: make a new host");
+                throw new InvalidOperationException($"{Name} was already started or stopped: create a new host");
             }
 
             _hasStarted = true;

@@ -13,19 +13,20 @@ internal static partial class ServerLog
     [LoggerMessage(2, LogLevel.Information, "{Server} has stopped")]
     public static partial void Stopped(ILogger logger, string server);
 
-    [LoggerMessage(3, LogLevel.Critical, "{Server} cannot go on: {Reason}")]
+    [LoggerMessage(3, LogLevel.Critical, "{Server} cannot continue: {Reason}")]
     public static partial void Failed(ILogger logger, string server, string reason, Exception? exception);
 
     [LoggerMessage(4, LogLevel.Error, "An observer of {Server} failed on the event \"{Text}\"")]
     public static partial void ObserverFailed(ILogger logger, string server, string text, Exception exception);
 
-    [LoggerMessage(5, LogLevel.Warning, "{Server}: {Part} did not end cleanly")]
+    [LoggerMessage(5, LogLevel.Warning, "{Server}: {Part} did not shut down cleanly")]
     public static partial void DisposeFailed(ILogger logger, string server, string part, Exception exception);
 
     [LoggerMessage(6, LogLevel.Warning, "Other machines can reach {Server} at {Address}, which has no {Missing}")]
     private static partial void Open(ILogger logger, string server, IPEndPoint address, string missing);
 
-    [LoggerMessage(7, LogLevel.Warning, "{Server} stops, although its state machine has not returned from a call for {Waited}")]
+    [LoggerMessage(7, LogLevel.Warning,
+        "{Server} is stopping, although its state machine has not returned from a call for {Waited}")]
     public static partial void StillApplying(ILogger logger, string server, Duration waited);
 
     /// <summary>Warns if other machines can reach a port without protection.</summary>

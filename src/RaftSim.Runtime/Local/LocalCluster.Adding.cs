@@ -44,12 +44,12 @@ public sealed partial class LocalCluster
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (!_hasStarted)
             {
-                throw new InvalidOperationException("the cluster was not started: make it with more servers");
+                throw new InvalidOperationException("the cluster was not started: create it with more servers");
             }
 
             if (_servers.Length >= ServersMax)
             {
-                throw new InvalidOperationException($"the cluster has {ServersMax} servers: it must not have more");
+                throw new InvalidOperationException($"the cluster already has the maximum of {ServersMax} servers");
             }
 
             if (Volatile.Read(ref _isAdding))

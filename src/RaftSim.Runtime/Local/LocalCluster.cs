@@ -62,7 +62,8 @@ public sealed partial class LocalCluster : IAsyncDisposable
     {
         if (_hasStarted)
         {
-            throw new InvalidOperationException("the cluster was started already: start single servers, or make a new cluster");
+            throw new InvalidOperationException(
+                "the cluster was already started: start individual servers, or create a new cluster");
         }
 
         _hasStarted = true;

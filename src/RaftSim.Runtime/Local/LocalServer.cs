@@ -60,7 +60,7 @@ public sealed partial class LocalServer : IOperator
     {
         if (IsRunning)
         {
-            throw new InvalidOperationException($"{Name} runs already");
+            throw new InvalidOperationException($"{Name} is already running");
         }
 
         Listen();

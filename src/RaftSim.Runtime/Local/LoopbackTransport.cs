@@ -35,7 +35,7 @@ public sealed class LoopbackHub
         LoopbackTransport transport = new(this, address, received);
         if (!_servers.TryAdd(address.ToString(), transport))
         {
-            throw new TransportStartException(address, "another server has it");
+            throw new TransportStartException(address, "another server is using it");
         }
 
         transport.Start();
@@ -89,7 +89,7 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
     {
         if (_hub.Find(address) is not { } receiver || Volatile.Read(ref receiver._opened) is not { } opened)
         {
-            return Task.FromException<Stream>(new IOException($"no server at {address} takes streams"));
+            return Task.FromException<Stream>(new IOException($"no server at {address} accepts streams"));
         }
 
         (LoopbackStream near, LoopbackStream far) = LoopbackStream.Connect();

@@ -50,44 +50,44 @@ public sealed partial class ServerMetrics
             status => (long)status.Snapshot.Index.Value);
         OfStatus("raftsim.servers", "{server}", "Servers in the configuration.",
             status => status.Configuration.Servers.Length);
-        OfStatus("raftsim.voters", "{server}", "Servers in the configuration that vote.",
+        OfStatus("raftsim.voters", "{server}", "Voters in the configuration.",
             status => status.Configuration.VoterCount);
     }
 
     private void ObserveQueues()
     {
-        Observe("raftsim.inbox.depth", "{input}", "Inputs that wait for the server's loop.", () => _parts.InboxDepth());
-        Observe("raftsim.requests.waiting", "{request}", "Callers that wait for an answer.", () => _parts.Waiting());
-        Observe("raftsim.disk.queue.depth", "{operation}", "Operations that wait for the disk's thread.",
+        Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _parts.InboxDepth());
+        Observe("raftsim.requests.waiting", "{request}", "Callers waiting for an answer.", () => _parts.Waiting());
+        Observe("raftsim.disk.queue.depth", "{operation}", "Operations waiting for the disk thread.",
             () => _parts.Disk()?.Depth);
-        Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries that wait for the state machine's thread.",
+        Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries waiting for the state machine thread.",
             () => _parts.Apply()?.Depth);
-        Observe("raftsim.sessions", "{session}", "Client sessions that are open.", () => _parts.Apply()?.SessionCount);
-        Observe("raftsim.certificate.remaining", "s", "Time until the certificate expires, or one that it depends on.",
+        Observe("raftsim.sessions", "{session}", "Open client sessions.", () => _parts.Apply()?.SessionCount);
+        Observe("raftsim.certificate.remaining", "s", "Time until the first certificate in the chain expires.",
             () => (long?)_parts.Transport()?.Options.Certificates?.TimeLeft.TotalSeconds);
         _meter.CreateObservableGauge("raftsim.transport.queue.depth", MeasureTransport, "{message}",
-            "Messages that wait for a connection, by peer and lane.");
+            "Messages waiting for a connection, by peer and lane.");
     }
 
     private Instrument[] ObserveFollowers() =>
     [
-        OfFollowers<long>("raftsim.follower.match_index", "{entry}", "Last index known to be durable there.",
+        OfFollowers<long>("raftsim.follower.match_index", "{entry}", "Last index known to be durable on the peer.",
             (_, follower) => (long)follower.Match.Value),
-        OfFollowers<long>("raftsim.follower.next_index", "{entry}", "Next index to send there.",
+        OfFollowers<long>("raftsim.follower.next_index", "{entry}", "Next index to send to the peer.",
             (_, follower) => (long)follower.Next.Value),
-        OfFollowers<long>("raftsim.follower.lag", "{entry}", "Entries of the log not known to be durable there.",
+        OfFollowers<long>("raftsim.follower.lag", "{entry}", "Log entries not known to be durable on the peer.",
             (leading, follower) => (long)leading.LastIndex.Value - (long)follower.Match.Value),
-        OfFollowers<long>("raftsim.follower.state", "{state}", "0 probed, 1 replicated to, 2 told to fetch a snapshot.",
+        OfFollowers<long>("raftsim.follower.state", "{state}", "Replication state of the peer: 0 probe, 1 replicate, 2 snapshot.",
             (_, follower) => (long)follower.State),
-        OfFollowers<double>("raftsim.follower.last_contact", "s", "Time since it last answered in this term.",
+        OfFollowers<double>("raftsim.follower.last_contact", "s", "Time since the peer last answered in this term.",
             (_, follower) => follower.LastContact is { } heard ? (_parts.Now() - heard).Nanos / 1e9 : null),
     ];
 
     private Instrument[] ObserveAutopilot() =>
     [
-        Observe("raftsim.autopilot.healthy", "{state}", "1 when autopilot takes every server for healthy, else 0.",
+        Observe("raftsim.autopilot.healthy", "{state}", "1 if autopilot considers every server healthy, otherwise 0.",
             () => Volatile.Read(ref _leading)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
-        Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that may fail, a quorum remaining.",
+        Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that can fail without loss of quorum.",
             () => Volatile.Read(ref _leading)?.Autopilot?.FailureTolerance),
     ];
 

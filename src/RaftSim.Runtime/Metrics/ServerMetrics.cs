@@ -55,20 +55,20 @@ public sealed partial class ServerMetrics : IDisposable
         _time = time;
         _options = options;
         _parts = parts;
-        _events = _meter.CreateCounter<long>("raftsim.events", "{event}", "What an operator was told, by kind.");
+        _events = _meter.CreateCounter<long>("raftsim.events", "{event}", "Server events, by kind.");
         _sent = _meter.CreateCounter<long>("raftsim.messages.sent", "{message}", "Messages handed to the transport.");
         _received = _meter.CreateCounter<long>(
-            "raftsim.messages.received", "{message}", "Messages taken from the transport.");
+            "raftsim.messages.received", "{message}", "Messages received from the transport.");
         _dropped = _meter.CreateCounter<long>(
-            "raftsim.messages.dropped", "{message}", "Messages that were not taken, by direction.");
+            "raftsim.messages.dropped", "{message}", "Messages dropped, by direction.");
         _requests = _meter.CreateCounter<long>(
             "raftsim.requests", "{request}", "Requests answered, by kind and outcome.");
-        _requestSeconds = Time("raftsim.request.duration", "From request to answer.");
-        _roundSeconds = Time("raftsim.round.duration", "One round of the server's loop.");
+        _requestSeconds = Time("raftsim.request.duration", "Time from request to answer.");
+        _roundSeconds = Time("raftsim.round.duration", "Duration of one round of the server's loop.");
         _commitSeconds = Time("raftsim.commit.duration",
-            "On the leader, for each entry: from being taken by the loop to being known to be committed.");
-        _applySeconds = Time("raftsim.apply.duration", "One batch of commands in the state machine.");
-        _syncSeconds = Time("raftsim.disk.sync.duration", "One sync of a file or of the data folder.");
+            "Time on the leader from accepting an entry to committing it.");
+        _applySeconds = Time("raftsim.apply.duration", "Time to apply one batch of commands to the state machine.");
+        _syncSeconds = Time("raftsim.disk.sync.duration", "Duration of one sync of a file or of the data folder.");
         ObserveLog();
         ObserveQueues();
         _followerGauges = ObserveFollowers();

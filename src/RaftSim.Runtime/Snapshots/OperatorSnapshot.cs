@@ -130,7 +130,7 @@ internal static class OperatorSnapshot
             if (state.Length + part.Content.Length > bytesMax)
             {
                 return new ErrorReply(ServerErrorKind.Refused,
-                    $"the state has more than {bytesMax} bytes: an archive of it could not be restored");
+                    $"the state is larger than {bytesMax} bytes: an archive of it could not be restored");
             }
 
             await state.WriteAsync(part.Content, cancellation).ConfigureAwait(false);

@@ -90,7 +90,7 @@ internal static class SnapshotArchive
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException)
         {
-            throw new InvalidDataException("it is no archive, or a damaged one", e);
+            throw new InvalidDataException("it is not an archive, or it is damaged", e);
         }
     }
 
@@ -102,8 +102,8 @@ internal static class SnapshotArchive
         while (await tar.NextAsync(cancellation).ConfigureAwait(false) is var (name, bytes))
         {
             bool isState = name is StateName;
-            Require(isState || name is MetaName or SumsName, $"it holds the unknown file {GoText.Quote(name)}");
-            Require(!sums.ContainsKey(name), $"it holds {name} twice");
+            Require(isState || name is MetaName or SumsName, $"it contains the unknown file {GoText.Quote(name)}");
+            Require(!sums.ContainsKey(name), $"it contains {name} twice");
             long bytesMax = isState ? Limits.RestoreBytesMax : SmallBytesMax;
             Require(bytes <= bytesMax, $"{name} has {bytes} bytes: at most {bytesMax} are allowed");
             Stream target = isState ? state : new MemoryStream();
@@ -124,7 +124,8 @@ internal static class SnapshotArchive
         }
 
         // Reads to the end, where the checksum of the whole file is.
-        Require(await CountRestAsync(gzip, cancellation).ConfigureAwait(false) <= SmallBytesMax, "more follows after its end");
+        Require(await CountRestAsync(gzip, cancellation).ConfigureAwait(false) <= SmallBytesMax,
+            "there is extra data after its end");
         foreach (string needed in (string[])[MetaName, StateName, SumsName])
         {
             Require(sums.ContainsKey(needed), $"{needed} is missing");
@@ -148,12 +149,12 @@ internal static class SnapshotArchive
         Require(
             read == HeadBytes && head.AsSpan().StartsWith(Magic),
             meta is { ID: not null, StateMachine: null }
-                ? "it is an archive of Nomad, which RaftSim cannot restore"
+                ? "it is a Nomad archive, which RaftSim cannot restore"
                 : "state.bin is not the state of a RaftSim cluster");
         int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(Magic.Length));
-        Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program knows {StateVersion}");
-        Require(meta.Version == Version, $"it has version {meta.Version}, but this program knows {Version}");
-        Require(meta.Format is >= 1 and <= Format, $"it has format {meta.Format}, but this program knows 1 to {Format}");
+        Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program supports {StateVersion}");
+        Require(meta.Version == Version, $"it has version {meta.Version}, but this program supports {Version}");
+        Require(meta.Format is >= 1 and <= Format, $"it has format {meta.Format}, but this program supports 1 to {Format}");
         Require(
             meta is { ID: not null, StateMachine: not null } && meta.Size == state.Length,
             "meta.json does not describe state.bin");

@@ -31,7 +31,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         }
         catch (OperationCanceledException fault) when (!closing.IsCancellationRequested)
         {
-            throw new IOException($"its name was not resolved within {Seconds(owner.Options.ConnectTimeout)}", fault);
+            throw new IOException($"its name was not resolved within {Rounded(owner.Options.ConnectTimeout)}", fault);
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
             }
             catch (Exception fault)
             {
-                string reason = fault is OperationCanceledException ? $"no answer within {Seconds(share)}" : fault.Message;
+                string reason = fault is OperationCanceledException ? $"no answer within {Rounded(share)}" : fault.Message;
                 if (fault is SocketException { SocketErrorCode: SocketError.ConnectionRefused } refused)
                 {
                     refusal = refused;
@@ -132,5 +132,5 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         }
     }
 
-    private static string Seconds(TimeSpan time) => $"{time.TotalSeconds:0.#} s";
+    private static Duration Rounded(TimeSpan time) => Duration.Microseconds((long)time.TotalMicroseconds).Rounded();
 }

@@ -186,7 +186,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
     private bool TryHold(bool isHeld)
     {
         _isHolding |= isHeld;
-        Fault ??= isHeld ? null : "its memory was needed for others";
+        Fault ??= isHeld ? null : "its buffer was needed for other connections";
         return isHeld;
     }
 }

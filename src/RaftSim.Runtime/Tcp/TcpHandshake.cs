@@ -53,7 +53,7 @@ internal static class TcpHandshake
                     : "it closed the connection without an answer");
             }
 
-            throw new TcpHandshakeException("what listens there is no server of this kind");
+            throw new TcpHandshakeException("the program at that address is not a RaftSim server");
         }
 
         if (string.Equals(version, NeedsTls, StringComparison.Ordinal))
@@ -64,8 +64,8 @@ internal static class TcpHandshake
         if (!string.Equals(answer, "ok", StringComparison.Ordinal))
         {
             throw new TcpHandshakeException(IsOurs(version)
-                ? $"it does not take a connection for {purpose}"
-                : $"it speaks version {version} of the transport, we speak {Version}");
+                ? $"it does not accept connections for {purpose}"
+                : $"it uses transport version {version}, but this server uses {Version}");
         }
     }
 
@@ -84,14 +84,14 @@ internal static class TcpHandshake
         string[]? words = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
         if (words is not [Magic, string version, string laneName])
         {
-            throw new TcpHandshakeException("the other side is no server of this kind");
+            throw new TcpHandshakeException("the other side is not a RaftSim server");
         }
 
         if (needsTls && !channel.IsSecure)
         {
             // A server of an older release logs this as a version that it does not speak.
             await SendLineAsync(channel, "refused", cancellation, NeedsTls).ConfigureAwait(false);
-            throw new TcpHandshakeException("the other side uses no TLS, which this server requires")
+            throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
             {
                 Cause = TcpRefusal.Certificate,
             };
@@ -103,8 +103,8 @@ internal static class TcpHandshake
         {
             await SendLineAsync(channel, "refused", cancellation).ConfigureAwait(false);
             throw new TcpHandshakeException(IsOurs(version)
-                ? $"the other side asks for {laneName}, which we do not take"
-                : $"the other side speaks version {version} of the transport, we speak {Version}")
+                ? $"the other side asks for {laneName}, which this server does not accept"
+                : $"the other side uses transport version {version}, but this server uses {Version}")
             {
                 Cause = TcpRefusal.Version,
                 IsEarly = IsOurs(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),

@@ -26,7 +26,7 @@ internal sealed class TcpIncomingConnection
         _owner = owner;
         _channel = new(socket);
         _memory = owner.FrameMemory.NewShare(
-            () => Dismiss(TcpRefusal.Memory, "the memory of its unfinished frame was needed for others"));
+            () => Dismiss(TcpRefusal.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
         _progress = new(owner.Time.GetTimestamp());
         Number = number;
@@ -74,7 +74,7 @@ internal sealed class TcpIncomingConnection
         }
         catch (OperationCanceledException)
         {
-            Dismiss(TcpRefusal.Late, "it said nothing");
+            Dismiss(TcpRefusal.Late, "it sent no data");
         }
         catch (TcpHandshakeException fault) when (fault.IsEarly)
         {
@@ -126,8 +126,8 @@ internal sealed class TcpIncomingConnection
         if (!_isStream && _progress.IsLate(_owner.Time, limit))
         {
             Dismiss(TcpRefusal.Late, IsProven
-                ? $"the rest of a frame did not come within {limit.TotalSeconds:0.###} s"
-                : $"no message came within {limit.TotalSeconds:0.###} s");
+                ? $"the rest of a frame did not arrive within {limit.TotalSeconds:0.###} s"
+                : $"no message arrived within {limit.TotalSeconds:0.###} s");
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class TcpIncomingConnection
         }
         catch (SocketException)
         {
-            return "a connection that ended at once";
+            return "a connection that closed immediately";
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed class TcpIncomingConnection
         {
             await _channel.AcceptTlsAsync(
                 certificates ?? throw new TcpHandshakeException(
-                    "the other side is no server of this kind, or uses TLS, for which this server has no certificate"),
+                    "the other side is not a RaftSim server, or uses TLS, for which this server has no certificate"),
                 either.Token).ConfigureAwait(false);
         }
 

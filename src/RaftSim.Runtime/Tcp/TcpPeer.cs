@@ -38,7 +38,7 @@ internal sealed class TcpPeer
         if (_routes.HasSeveral && Array.Exists(_lanes, static lane => lane.IsConnected))
         {
             _routes.PreferNext();
-            Array.ForEach(_lanes, static lane => lane.Disconnect("another address of the name is tried"));
+            Array.ForEach(_lanes, static lane => lane.Disconnect("trying another address of the host name"));
         }
 
         return _routes.HasSeveral;

@@ -246,7 +246,7 @@ internal sealed partial class TcpPeerLane
         }
         catch (OperationCanceledException)
         {
-            Break(channel, "it takes nothing any more");
+            Break(channel, "it has stopped reading");
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
@@ -304,6 +304,6 @@ internal sealed partial class TcpPeerLane
             _pause = new(most - (long)_prng.Below((ulong)(most / 2) + 1));
         }
 
-        Debug.Assert(_pause <= _owner.Options.BackoffMax, "a pause is bounded");
+        Debug.Assert(_pause <= _owner.Options.BackoffMax, "a backoff must be bounded");
     }
 }

@@ -20,7 +20,7 @@ public sealed partial class TcpTransport
         [LoggerMessage(103, LogLevel.Warning, "Closed a connection from {Remote}: {Reason}")]
         public static partial void Refused(ILogger logger, string remote, string reason);
 
-        [LoggerMessage(104, LogLevel.Warning, "Passed over a message from {Remote}: {Reason}")]
+        [LoggerMessage(104, LogLevel.Warning, "Ignored a message from {Remote}: {Reason}")]
         public static partial void NotUnderstood(ILogger logger, string remote, string reason);
 
         [LoggerMessage(105, LogLevel.Error, "A message to {Address} cannot be written: {Reason}")]
@@ -35,10 +35,10 @@ public sealed partial class TcpTransport
         [LoggerMessage(108, LogLevel.Debug, "The connection from {Remote} ended: {Reason}")]
         public static partial void Gone(ILogger logger, string remote, string reason);
 
-        [LoggerMessage(109, LogLevel.Debug, "Closed the connections to {Address}: nothing was sent for long")]
+        [LoggerMessage(109, LogLevel.Debug, "Closed the connections to {Address}: they were idle for too long")]
         public static partial void Swept(ILogger logger, ServerAddress address);
 
-        [LoggerMessage(112, LogLevel.Warning, "Connected to {Address} {How} TLS; both are possible in the upgrade mode")]
+        [LoggerMessage(112, LogLevel.Warning, "Connected to {Address} {How} TLS; upgrade mode allows both")]
         public static partial void WithoutTls(ILogger logger, System.Net.IPEndPoint address, string how);
 
         [LoggerMessage(110, LogLevel.Warning,
@@ -46,7 +46,7 @@ public sealed partial class TcpTransport
         public static partial void MoreRefused(ILogger logger, int count, long seconds, string remote, string reason);
 
         [LoggerMessage(111, LogLevel.Warning,
-            "Passed over messages of {Count} more connections in {Seconds} s, the last from {Remote}: {Reason}")]
+            "Ignored messages of {Count} more connections in {Seconds} s, the last from {Remote}: {Reason}")]
         public static partial void MoreNotUnderstood(
             ILogger logger, int count, long seconds, string remote, string reason);
     }

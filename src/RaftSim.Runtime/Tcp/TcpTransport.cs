@@ -102,7 +102,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isClosed, this);
             if (_listener is not null)
             {
-                throw new InvalidOperationException("the transport was started before");
+                throw new InvalidOperationException("the transport was already started");
             }
 
             _listener = TcpSockets.Listen(Options.Listen);

@@ -244,11 +244,11 @@ public sealed partial class TlsCertificates : IDisposable
         [LoggerMessage(121, LogLevel.Error, "{File} is no longer accepted: {Subject} expired at {Time}")]
         public static partial void Expired(ILogger logger, string file, string subject, string time);
 
-        [LoggerMessage(122, LogLevel.Information, "Read {File} again, for new connections; it can be used until {Time}")]
+        [LoggerMessage(122, LogLevel.Information, "Reloaded {File} for new connections; it can be used until {Time}")]
         public static partial void Loaded(ILogger logger, string file, string time);
 
         [LoggerMessage(123, LogLevel.Error,
-            "Keeps the previous certificate, because the files have changed and are not valid: {Problem}")]
+            "Keeping the previous certificate, because the changed files are not valid: {Problem}")]
         public static partial void Kept(ILogger logger, string problem);
     }
 }

@@ -113,7 +113,8 @@ internal sealed class TlsFiles
         }
 
         string name = ServerName(region);
-        Require($"must be signed by an authority in {options.CaFile}, and contain all certificates between", signed is not null);
+        Require(
+            $"must be signed by an authority in {options.CaFile}, and contain all intermediate certificates", signed is not null);
         Refuse("must be accepted by other servers", Chain.WhyBroken());
         Require($"must be a certificate for {name}",
             !options.VerifyServerHostname || TlsTrust.WhyOther(certificate, name) is null);

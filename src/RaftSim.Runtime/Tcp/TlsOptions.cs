@@ -11,15 +11,15 @@ public sealed class TlsOptions
     /// A PEM file with the authorities that sign the certificates of servers and clients. Needed for <see cref="Rpc"/> and
     /// <see cref="VerifyHttpsClient"/>.
     /// </summary>
-    [Description("PEM file with the authorities that sign the certificates of servers and clients")]
+    [Description("PEM file with the certificate authorities that sign server and client certificates")]
     public string CaFile { get; set; } = "";
 
     /// <summary>A PEM file with the server's certificate, followed by intermediate ones if there are any.</summary>
-    [Description("PEM file with this server's certificate, then intermediate ones. Turns TLS on, for both ports")]
+    [Description("PEM file with this server's certificate, followed by any intermediate certificates. Enables TLS on both ports")]
     public string CertFile { get; set; } = "";
 
     /// <summary>A PEM file with the private key of the certificate, not encrypted.</summary>
-    [Description("PEM file with the key of the certificate, not encrypted")]
+    [Description("PEM file with the certificate's unencrypted private key")]
     public string KeyFile { get; set; } = "";
 
     /// <summary>Whether the connections between servers use TLS, with certificates on both sides. Default: yes.</summary>
@@ -30,14 +30,14 @@ public sealed class TlsOptions
     /// Whether connections without TLS are accepted, too, and made to servers that have no TLS yet. Only for the time in which
     /// the servers of a running cluster get their certificates, one after the other.
     /// </summary>
-    [Description("Whether servers without TLS are accepted, too: while a running cluster is switched over")]
+    [Description("Whether servers without TLS are also accepted, for switching a running cluster to TLS")]
     public bool RpcUpgradeMode { get; set; }
 
     /// <summary>
     /// Whether the certificate of another server must have the name <c>server.REGION.nomad</c>. Otherwise every certificate of
     /// the authorities can act as a server. Default: yes.
     /// </summary>
-    [Description("Whether certificates of servers must have the name server.REGION.nomad")]
+    [Description("Whether server certificates must have the name server.REGION.nomad")]
     public bool VerifyServerHostname { get; set; } = true;
 
     /// <summary>Whether the HTTP API is served over HTTPS. Default: yes.</summary>
@@ -71,9 +71,9 @@ public sealed class TlsOptions
 
         // These settings have no effect without TLS, so a caller that sets them expects TLS to be on.
         problems.Check(!RpcUpgradeMode || (IsOn && Rpc), nameof(RpcUpgradeMode), "true",
-            "must be false while servers use no TLS");
+            "must be false when TLS between servers is off");
         problems.Check(!VerifyHttpsClient || (IsOn && Http), nameof(VerifyHttpsClient), "true",
-            "must be false while the HTTP API uses no TLS");
+            "must be false when TLS for the HTTP API is off");
         return problems;
     }
 }

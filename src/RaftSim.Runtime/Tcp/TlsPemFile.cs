@@ -46,7 +46,7 @@ internal sealed class TlsPemFile
             }
             catch (CryptographicException)
             {
-                damage = "; the one in it is damaged or cut off";
+                damage = "; the one in it is damaged or truncated";
             }
         }
 
@@ -93,14 +93,16 @@ internal sealed class TlsPemFile
 
         if (keys.Length == 0)
         {
-            return $"must be an RSA or ECDSA key in PKCS #1, PKCS #8 or SEC 1; its {blocks[0].Label} is damaged or another kind";
+            return $"must be an RSA or ECDSA key in PKCS #1, PKCS #8 or SEC 1; its {blocks[0].Label} is "
+                + "damaged or of another kind";
         }
 
         int owner = certificates.ToList().FindIndex(certificate => keys.Any(key => IsKeyOf(certificate, key)));
         return owner switch
         {
             0 => $"must be allowed to sign; the key usage of {source} lacks digitalSignature",
-            > 0 => $"must be the key of the first certificate in {source}; it belongs to number {owner + 1}, so put that first",
+            > 0 => $"must be the key of the first certificate in {source}; it belongs to certificate "
+                + $"{owner + 1}, so put that one first",
             _ => $"must be the key of the first certificate in {source}",
         };
     }

@@ -84,13 +84,13 @@ internal sealed record CampaignBody
     /// <summary>Throws <see cref="FormatException"/> if the content is inconsistent.</summary>
     public CampaignRecord ToRecord()
     {
-        Require(Format == CurrentFormat, $"format {Format} is not {CurrentFormat}: another version has written it");
+        Require(Format == CurrentFormat, $"format {Format} is not {CurrentFormat}: another version wrote it");
         Require(
             !Requested.Concat(Reached).Contains(null, StringComparer.Ordinal)
             && Failures.All(static failure => failure is { Checker: not null, Explanation: not null, Replay: not null })
             && Commands.Buckets is not null && Failovers.Buckets is not null,
             "a value is null or missing");
-        Require(RaftSim.Duration.TryParse(Duration, out Duration duration, out _), $"Duration \"{Duration}\" is no time");
+        Require(RaftSim.Duration.TryParse(Duration, out Duration duration, out _), $"Duration \"{Duration}\" is not a duration");
         Require(FaultPlan.TryParse(Faults, out FaultPlan faults, out string reason), $"Faults \"{Faults}\": {reason}");
         CampaignRecord record = new()
         {
@@ -102,7 +102,8 @@ internal sealed record CampaignBody
         };
         Read(nameof(Seeds), Seeds, record.Seeds);
         Read(nameof(Requested), Requested, record.Requested);
-        Require(record.Seeds.Count == Worlds, $"{Worlds} worlds are not {record.Seeds.Count} seeds");
+        Require(record.Seeds.Count == Worlds,
+            $"the number of worlds, {Worlds}, differs from the number of seeds, {record.Seeds.Count}");
         record.Campaign.Add(this);
         return record;
     }
@@ -112,7 +113,7 @@ internal sealed record CampaignBody
         foreach (string text in ranges)
         {
             Require(SeedSet.TryParse(text, out (ulong First, ulong Last) range) && seeds.TryAdd(range.First, range.Last),
-                $"{name} \"{text}\" is no range A..B, or overlaps another one");
+                $"{name} \"{text}\" is not a range A..B, or overlaps another one");
         }
     }
 
@@ -145,7 +146,7 @@ internal sealed record SpansBody(long MaxNanos, SortedDictionary<int, long> Buck
     public Spans ToSpans()
     {
         Spans? spans = Spans.Of(Buckets, new Duration(MaxNanos));
-        CampaignBody.Require(spans is not null, "times are not what they can be");
+        CampaignBody.Require(spans is not null, "the recorded times are invalid");
         return spans!;
     }
 }

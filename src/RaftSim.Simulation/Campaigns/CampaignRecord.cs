@@ -46,7 +46,7 @@ public sealed class CampaignRecord
         ArgumentNullException.ThrowIfNull(result);
         if (!Seeds.TryAdd(result.Seed, result.Seed))
         {
-            throw new ArgumentException($"seed {result.Seed} has run already", nameof(result));
+            throw new ArgumentException($"seed {result.Seed} has already run", nameof(result));
         }
 
         Campaign.Add(result);
@@ -62,11 +62,11 @@ public sealed class CampaignRecord
         error = "";
         if (!string.Equals(Program, part.Program, StringComparison.Ordinal))
         {
-            error = $"version {part.Program} ran it, and {Program} the others";
+            error = $"it was run by version {part.Program}, but the others by {Program}";
         }
         else if (!string.Equals(Worlds, part.Worlds, StringComparison.Ordinal))
         {
-            error = $"its worlds had{part.Worlds}, and the others{Worlds}";
+            error = $"it was run with{part.Worlds}, but the others with{Worlds}";
         }
 
         SeedSet seeds = new();
@@ -115,7 +115,7 @@ public sealed class CampaignRecord
         catch (Exception e) when (e is JsonException or FormatException or OverflowException)
         {
             record = new CampaignRecord { Program = "", Duration = Duration.Zero, Faults = FaultPlan.None };
-            error = e is FormatException ? e.Message : "it is not what simulate --results writes";
+            error = e is FormatException ? e.Message : "it was not written by simulate --results";
             return false;
         }
     }

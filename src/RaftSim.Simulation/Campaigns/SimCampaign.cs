@@ -114,7 +114,7 @@ public sealed class SimCampaign
         Events += body.Events;
         CampaignBody.Require(
             UInt128.TryParse(body.TraceSum, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 sum),
-            $"TraceSum \"{body.TraceSum}\" is no hexadecimal number");
+            $"TraceSum \"{body.TraceSum}\" is not a hexadecimal number");
         TraceSum = unchecked(TraceSum + sum);
         Times.Commands.Add(body.Commands.ToSpans());
         Times.Failovers.Add(body.Failovers.ToSpans());

@@ -57,7 +57,7 @@ internal sealed class AutopilotSafety(
         ServerId self = observation.Now.Self;
         if (contacts.IsAlive(observation.Server, self, removed))
         {
-            throw Wrong(observation, $"removed {removed.Id}, which {(removed.Id == self ? "leads" : "was heard")}");
+            throw Wrong(observation, $"removed {removed.Id}, which {(removed.Id == self ? "is the leader" : "was in contact")}");
         }
 
         Configuration left = observation.Now.Configuration;
@@ -65,8 +65,8 @@ internal sealed class AutopilotSafety(
         if (!SettingsAt(observation).Any(config => config.CleanupDeadServers
             && (!isVoter || (ulong)left.VoterCount >= config.MinQuorum)))
         {
-            throw Wrong(observation, $"removed {removed.Id}, which the settings that it knew do not allow: "
-                + $"{left.VoterCount} voters are left");
+            throw Wrong(observation, $"removed {removed.Id}, although its settings do not allow that: {left.VoterCount} "
+                + "voters are left");
         }
 
         string zone = ZoneGivenUp(observation, removed.Id);
@@ -114,7 +114,7 @@ internal sealed class AutopilotSafety(
     {
         if (demoted == observation.Now.Self)
         {
-            throw Wrong(observation, "took its own vote");
+            throw Wrong(observation, "demoted itself");
         }
 
         TrueServer? what = registry.Find(demoted);
@@ -122,15 +122,15 @@ internal sealed class AutopilotSafety(
             (isUpgraded() && !config.DisableUpgradeMigration) || what?.ZoneBy(config).Length > 0);
         if (!isWanted)
         {
-            throw Wrong(observation, $"took the vote of {demoted}, which is no replica and in no zone, and nothing is being "
-                + "upgraded");
+            throw Wrong(observation, $"demoted {demoted}, which is neither a read replica nor in a zone, while no upgrade is "
+                + "in progress");
         }
 
         int alive = AliveVoters(observation);
         if (alive < Rulebook.Majority(observation.Now.Configuration))
         {
-            throw Wrong(observation, $"took the vote of {demoted}, and of the {observation.Now.Configuration.VoterCount} "
-                + $"voters left only {alive} were alive");
+            throw Wrong(observation, $"demoted {demoted}, and of the {observation.Now.Configuration.VoterCount} voters left "
+                + $"only {alive} were alive");
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class AutopilotSafety(
         if (!isAllowed)
         {
             throw Wrong(observation, $"promoted {promoted}, which was "
-                + (since is { } time ? $"healthy for {now - time} only" : "not healthy"));
+                + (since is { } time ? $"healthy for only {(now - time).Rounded()}" : "not healthy"));
         }
     }
 

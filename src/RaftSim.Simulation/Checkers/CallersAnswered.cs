@@ -101,7 +101,7 @@ public sealed class CallersAnswered(
         {
             Duration followed = clock(observation.Server) - asked.Since;
             throw new ViolationException(Name, $"server {observation.Server} sent a write to the leader of term {term} and has "
-                + $"followed that of term {asked.Term} for {followed}, but reports an unknown outcome only now");
+                + $"followed the leader of term {asked.Term} for {followed.Rounded()}, but reports an unknown outcome only now");
         }
     }
 

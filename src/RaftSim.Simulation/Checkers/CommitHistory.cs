@@ -77,8 +77,8 @@ public sealed class CommitHistory : IChecker
     {
         if (last.Index > Last || EntryAt(last.Index).Term != last.Term)
         {
-            throw new ViolationException(Name, $"server {server} has a snapshot up to index {last.Index} of term {last.Term}, "
-                + "but nothing of that kind was committed");
+            throw new ViolationException(Name,
+                $"server {server} has a snapshot up to index {last.Index} of term {last.Term}, but no such entry was committed");
         }
     }
 
@@ -94,8 +94,8 @@ public sealed class CommitHistory : IChecker
 
             if (log.HashAt(index) != HashAt(index))
             {
-                return $"at index {index} it has an entry of term {log.TermAt(index)}, committed was one of term "
-                    + $"{At(index).Entry.Term}";
+                return $"at index {index} it has an entry of term {log.TermAt(index)}, but the committed entry has "
+                    + $"term {At(index).Entry.Term}";
             }
         }
 

@@ -43,8 +43,8 @@ public sealed class CommittedOnQuorum : IChecker
         if (!HasQuorum(observation.Now.Configuration, commit, prefix)
             && !HasQuorum(observation.Before.Configuration, commit, prefix))
         {
-            throw new ViolationException(Name, $"server {observation.Server} leads term {observation.Now.Term} and takes index "
-                + $"{commit} for committed, but it is not durable on a majority of its "
+            throw new ViolationException(Name, $"server {observation.Server} leads term {observation.Now.Term} and treats "
+                + $"index {commit} as committed, but it is not durable on a majority of its "
                 + $"{observation.Now.Configuration.VoterCount} voters");
         }
     }

@@ -50,8 +50,8 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
         LogIndex latest = history.Count == 0 ? LogIndex.Zero : history[^1].Index;
         if (observation.Now.ConfigurationIndex != latest)
         {
-            throw new ViolationException(Name, $"server {observation.Server} goes by the configuration of index "
-                + $"{observation.Now.ConfigurationIndex}, but the last one in its log stands at {latest}");
+            throw new ViolationException(Name, $"server {observation.Server} uses the configuration of index "
+                + $"{observation.Now.ConfigurationIndex}, but the last one in its log is at {latest}");
         }
     }
 
@@ -92,7 +92,8 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
         if (now.Commit < before || observation.Log.TermAt(now.Commit) != now.Term)
         {
             throw new ViolationException(Name, $"server {observation.Server}, leader of term {now.Term}, began the change "
-                + $"at index {index} with the one at {before} or its own term not committed (its commit index is {now.Commit})");
+                + $"at index {index} before it had committed the change at {before} and an entry of its own term (its "
+                + $"commit index is {now.Commit})");
         }
     }
 

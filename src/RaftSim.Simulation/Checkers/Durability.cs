@@ -29,8 +29,8 @@ public sealed class Durability(CommitHistory history) : IChecker
 
         if (reply.Index > history.Last)
         {
-            throw new ViolationException(Name, $"server {observation.Server} acknowledged a write at index {reply.Index}, "
-                + $"but nothing behind {history.Last} is committed");
+            throw new ViolationException(Name, $"server {observation.Server} acknowledged a write at index {reply.Index}, but "
+                + $"nothing after {history.Last} is committed");
         }
 
         LastAcknowledged = LogIndex.Max(LastAcknowledged, reply.Index);

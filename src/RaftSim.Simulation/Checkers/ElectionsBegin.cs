@@ -102,9 +102,9 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         bool isLate = at > follower.SteppedAt && follower.SteppedAt >= follower.QuietSince + most;
         if (isLate && follower.Status.Role == RaftRole.Follower && follower.MayCampaign && IsInPlace(server, follower.Status))
         {
-            throw new ViolationException(Name, $"server {server} has heard no leader for "
-                + $"{follower.SteppedAt - follower.QuietSince} by its clock, and has a vote in term {follower.Status.Term}, but "
-                + "asks for no election");
+            throw new ViolationException(Name, $"server {server} has not heard from a leader for "
+                + $"{(follower.SteppedAt - follower.QuietSince).Rounded()} by its clock, and is a voter in term "
+                + $"{follower.Status.Term}, but does not start an election");
         }
     }
 

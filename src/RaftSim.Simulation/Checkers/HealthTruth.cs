@@ -137,7 +137,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
                 && one.Health == old.Health with { StableSince = old.Health.StableSince + correction });
         if (!isRight)
         {
-            throw Wrong(server, $"did not follow its wall clock, which jumped by {correction}");
+            throw Wrong(server, $"did not follow its wall clock, which jumped by {correction.Rounded()}");
         }
 
         run.Correct(state);
@@ -189,7 +189,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         AutopilotState? before = isKnown ? earlier : null;
         if (!HealthArithmetic.IsRight(state, before, wall) && !HealthArithmetic.IsRight(state, run!.Remembered, wall))
         {
-            throw Wrong(server, "does not add up");
+            throw Wrong(server, "is inconsistent");
         }
 
         HasJudged = true;
@@ -216,7 +216,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         if (!Lists(server, state, status.Configuration, status.Self)
             && !Lists(server, state, reign.Status.Configuration, status.Self))
         {
-            throw Wrong(server, "lists other servers than the configuration, or with another standing");
+            throw Wrong(server, "lists servers or roles that differ from the configuration");
         }
 
         foreach (AutopilotServerState one in state.Servers)
@@ -228,7 +228,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
                 : stats == default || HasReported(one.Server, stats, reign.Since);
             if (!isTrue)
             {
-                throw Wrong(server, $"says of {one.Server.Id} what it has not reported under this leader: {stats}");
+                throw Wrong(server, $"has stats for {one.Server.Id} that it did not report to this leader: {stats}");
             }
         }
 
@@ -270,11 +270,11 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         AutopilotState state = ((AutopilotHealthReply)answer.Reply).State!;
         if (!_states.TryFind(Gist(state), out Held held) || held.Until < _calls[answer.Request])
         {
-            throw Wrong(answer.Server, "was answered, but no leader had it between question and answer");
+            throw Wrong(answer.Server, "was answered, but no leader had it between the request and the reply");
         }
     }
 
-    private ViolationException Wrong(int server, string what) => new(Name, $"a state of the autopilot of server {server} {what}");
+    private ViolationException Wrong(int server, string what) => new(Name, $"an autopilot state of server {server} {what}");
 
     // Hashes what callers see of the health of the cluster and of each server. Other checkers cover upgrades and zones.
     private static ulong Gist(AutopilotState state)

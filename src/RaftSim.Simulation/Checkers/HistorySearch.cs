@@ -37,7 +37,7 @@ public static class HistorySearch
         {
             if (history[i].ReturnedAt < history[i].CalledAt)
             {
-                throw new ArgumentException($"operation {i} was answered before it was asked", nameof(history));
+                throw new ArgumentException($"operation {i} was answered before it was requested", nameof(history));
             }
 
             string about = model.ObjectOf(history[i].Operation);

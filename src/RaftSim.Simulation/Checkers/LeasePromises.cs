@@ -114,8 +114,8 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         {
             throw new ViolationException(Name, $"server {seen.Server} "
                 + (now.Vote == now.Self ? "campaigns" : $"votes for {now.Vote}") + $" in term {now.Term}, but "
-                + (promise.Leader.IsNone ? "started" : $"heard its leader {promise.Leader}")
-                + $" {at - since} ago, by its clock, and has promised not to for {span}");
+                + (promise.Leader.IsNone ? "started" : $"heard from its leader {promise.Leader}")
+                + $" {(at - since).RoundedAgainst(span)} ago, by its clock, and has promised not to for {span}");
         }
     }
 

@@ -74,7 +74,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         if (!_operations.TryFind(key, out Operation operation) || (!operation.IsMixed && operation.Payload != payload))
         {
             throw new ViolationException(Name,
-                $"server {observation.Server} applied at index {entry.Index} a command that nobody asked for");
+                $"server {observation.Server} applied at index {entry.Index} a command that no client sent");
         }
 
         operation.Applied++;
@@ -98,7 +98,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         _seen.Add((TraceHash.Of(observation.Query.Span, 0), result, place), true);
         if (IsTally && result != ResultAt(place, observation.Result.Length))
         {
-            throw new ViolationException(Name, $"server {observation.Server} lets a query see another state than that of index "
+            throw new ViolationException(Name, $"server {observation.Server} lets a query see a state other than that of index "
                 + $"{place}, the last command it has applied");
         }
     }
@@ -145,8 +145,8 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
                 bool isOnce = propose.Session is not null;
                 if (place.IsTold && !isOnce)
                 {
-                    throw new ViolationException(Name, $"server {observation.Server} answered a second caller with what was "
-                        + $"applied once, at index {reply.Index}");
+                    throw new ViolationException(Name, $"server {observation.Server} answered a second caller with the result of "
+                        + $"a command that was applied only once, at index {reply.Index}");
                 }
 
                 HasJudged = true;
@@ -175,8 +175,8 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
             (TraceHash.Of(query.Query.Span, 0), TraceHash.Of(reply.Result.Span, 0), PlaceOf(reply.Index));
         if (!_seen.Contains(said))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index} with "
-                + "what no state machine said there");
+            throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index} with a "
+                + "result that no state machine gave at that index");
         }
 
         HasJudged = true;
@@ -189,7 +189,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         if (reply.Index < floor)
         {
             throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index}, but "
-                + $"{floor} had been shown before it was asked");
+                + $"{floor} was already visible before the request");
         }
 
         shown.Note(reply.Index);
@@ -205,7 +205,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
             ReadOnlySpan<byte> answer = reply.Content.Span[^TallyMachine.StateBytes..][..(2 * sizeof(ulong))];
             if (TraceHash.Of(answer, 0) != ResultAt(place, answer.Length))
             {
-                throw new ViolationException(Name, $"server {observation.Server} saved another state than that of index {place}, "
+                throw new ViolationException(Name, $"server {observation.Server} saved a state other than that of index {place}, "
                     + $"the last command up to {reply.Last.Index}");
             }
 
@@ -216,7 +216,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         if (!save.Stale && save.Save == 0 && reply.Last.Index < floor)
         {
             throw new ViolationException(Name, $"server {observation.Server} saved the state of index {reply.Last.Index}, but "
-                + $"{floor} had been shown before it was asked");
+                + $"{floor} was already visible before the request");
         }
     }
 
@@ -256,7 +256,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         if (!isThere || !_opened.Add(session, true))
         {
             throw new ViolationException(Name, $"server {observation.Server} answered that session {session} was opened, but "
-                + (isThere ? "told so before" : "nothing of that kind was committed"));
+                + (isThere ? "had already reported that" : "no such entry was committed"));
         }
 
         RequireAfter(observation, session, _calls[observation.Request]);
@@ -267,7 +267,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         if (place <= floor)
         {
             throw new ViolationException(Name, $"server {observation.Server} answered that something was done at index {place}, "
-                + $"but {floor} had been shown before it was asked");
+                + $"but {floor} was already visible before the request");
         }
 
         shown.Note(place);
@@ -279,7 +279,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         operation.Applied > operation.Calls - operation.Refused || (isOnce && operation.Applied > 1);
 
     private ViolationException AppliedTooOften(Operation operation, string when) => new(
-        Name, $"a command was asked for {operation.Calls} times and refused {operation.Refused} times, but applied "
+        Name, $"a command was sent {operation.Calls} times and refused {operation.Refused} times, but applied "
         + $"{operation.Applied} times {when}");
 
     private void RequireTally(in AppliedObservation observation)
@@ -288,8 +288,8 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         _tally.Apply(observation.Entry, _result);
         if (IsTally && !observation.Result.Span.SequenceEqual(_result.WrittenSpan))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered index {observation.Entry.Index} otherwise "
-                + "than the committed log has it");
+            throw new ViolationException(Name, $"server {observation.Server} answered index {observation.Entry.Index} with a "
+                + "result that differs from the committed log");
         }
     }
 

@@ -61,17 +61,17 @@ internal sealed class Liveness(SimWorld world)
 
         // An open request may be a removal, which would change the votes that are checked next.
         RequireAnswers();
-        RequireVotes("not every server knows every server, and no other, as a voter");
-        Require(AllHeard, _hearingBound, "the leader does not take every server for alive");
+        RequireVotes("not every server has exactly the expected servers as voters");
+        Require(AllHeard, _hearingBound, "the leader does not consider every server alive");
         RequireUpgradeSaid();
-        Require(AllCaughtUp, _catchUpBound, "not every server has what is committed");
+        Require(AllCaughtUp, _catchUpBound, "not every server has all committed entries");
         RequireRest();
         _alarms.Check();
         Transfer();
         RequireAnswers();
         if (world.IsShaped)
         {
-            RequireVotes("leadership was moved, and the votes are not as they were");
+            RequireVotes("the voters changed after a leadership transfer");
         }
     }
 
@@ -87,14 +87,15 @@ internal sealed class Liveness(SimWorld world)
         (string name, string why) = world.IsShaped ? _quiet.WhyNot() : ("", "");
         world.Fail(
             name.Length > 0 ? name : Name,
-            $"{_membershipBound} after all faults ended {(why.Length > 0 ? why : what)}: {Describe(world)}");
+            $"{_membershipBound.Rounded()} after all faults ended, {(why.Length > 0 ? why : what)}: {Describe(world)}");
     }
 
     private void RequireUpgradeSaid()
     {
         if (!Await(() => _quiet.WhyNotSaid().Length == 0, _hearingBound))
         {
-            world.Fail(UpgradeEnds.Name, $"{_hearingBound} after all faults ended {_quiet.WhyNotSaid()}: {Describe(world)}");
+            world.Fail(UpgradeEnds.Name,
+                $"{_hearingBound.Rounded()} after all faults ended, {_quiet.WhyNotSaid()}: {Describe(world)}");
         }
 
         HasJudgedUpgrade = world.IsUpgraded || world.Options.Newcomers > 0;
@@ -112,12 +113,13 @@ internal sealed class Liveness(SimWorld world)
                 return;
             }
 
-            RequireVotes("the votes do not stay as they should be");
+            RequireVotes("the set of voters does not stay correct");
         }
 
         if (world.IsShaped)
         {
-            world.Fail(Name, $"the votes were as they should be {RestTries} times, and did not stay so: {Describe(world)}");
+            world.Fail(Name,
+                $"the set of voters became correct {RestTries} times, but changed again each time: {Describe(world)}");
         }
     }
 
@@ -137,7 +139,7 @@ internal sealed class Liveness(SimWorld world)
         {
             if (AllVote())
             {
-                world.Fail(Name, $"leadership did not move in one election within {_leaderBound}: {transfer.Reply}");
+                world.Fail(Name, $"leadership did not move in one election within {_leaderBound.Rounded()}: {transfer.Reply}");
             }
 
             Require(AllVote, _membershipBound, "after a late removal not every server votes again");
@@ -161,7 +163,7 @@ internal sealed class Liveness(SimWorld world)
             _probeBound);
         if (!isThrough)
         {
-            world.Fail(Name, $"no command got through by way of server {server} within {_probeBound}: {probe?.Reply}");
+            world.Fail(Name, $"no command succeeded through server {server} within {_probeBound.Rounded()}: {probe?.Reply}");
         }
     }
 
@@ -169,7 +171,7 @@ internal sealed class Liveness(SimWorld world)
     {
         if (!Await(condition, bound))
         {
-            world.Fail(Name, $"{bound} after all faults ended {what}: {Describe(world)}");
+            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {what}: {Describe(world)}");
         }
     }
 
@@ -311,7 +313,7 @@ internal sealed class Liveness(SimWorld world)
         {
             RaftStatus status = world.Status(server);
             servers.Add($"s{server} {status.Role} term {status.Term} log {status.LastIndex}@{status.LastTerm} committed "
-                + $"{status.Commit} of {status.Configuration.VoterCount} voters in {status.Configuration.Servers.Length}");
+                + $"{status.Commit}, {status.Configuration.VoterCount} voters of {status.Configuration.Servers.Length} servers");
         }
 
         return string.Join("; ", servers);

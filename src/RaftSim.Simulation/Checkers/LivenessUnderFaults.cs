@@ -103,8 +103,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             long since = Math.Max(quiet, isLed ? WantedSince(server, now) : Math.Max(_progressAt, _idleAt));
             if (now - since >= _bound.Nanos)
             {
-                throw new ViolationException(Name, $"for {_bound} nothing was committed, although all that time server "
-                    + $"{server.Number} reached a majority whose logs are no newer than its own: {Liveness.Describe(world)}");
+                throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
+                    + $"{server.Number} reached a majority with logs no newer than its own: {Liveness.Describe(world)}");
             }
         }
     }
@@ -144,7 +144,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         if (_newestTermAt >= quiet)
         {
             throw new ViolationException("leaders-stay", $"server {seen.Server} led term {seen.Before.Term} and reached a "
-                + $"majority, but was deposed by term {_newestTerm}, which somebody began meanwhile: {Liveness.Describe(world)}");
+                + $"majority, but was deposed by term {_newestTerm}, which another server started in the meantime: "
+                + $"{Liveness.Describe(world)}");
         }
     }
 
@@ -160,8 +161,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             HasJudgedFollowers |= other != leader && now - Math.Max(reached, quiet) >= _bound.Nanos;
             if (other != leader && now - Math.Max(followed, Math.Max(reached, quiet)) >= _bound.Nanos)
             {
-                throw new ViolationException("all-follow", $"for {_bound} server {leader.Number} led and reached server "
-                    + $"{other.Number}, which does not follow it: {Liveness.Describe(world)}");
+                throw new ViolationException("all-follow", $"for {_bound.Rounded()} server {leader.Number} led and reached "
+                    + $"server {other.Number}, which does not follow it: {Liveness.Describe(world)}");
             }
         }
     }

@@ -35,7 +35,7 @@ internal static class OneVoterPerZone
             if (voters != wanted)
             {
                 return zone.Key.Length == 0
-                    ? $"only {voters} of the {wanted} servers vote that have no zone"
+                    ? $"only {voters} of the {wanted} servers without a zone are voters"
                     : $"zone {zone.Key} has {voters} voters";
             }
         }

@@ -139,7 +139,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             if (at < 0)
             {
                 throw new ViolationException(Name, $"server {answer.Server} answered that {remove.Id ?? remove.Address} was "
-                    + $"removed, but no configuration behind index {floor} has lost it");
+                    + $"removed, but no configuration after index {floor} removed it");
             }
 
             shown.Note(_removals[at].Index);
@@ -151,8 +151,8 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             int at = _removals.FindLastIndex(removal => removal.Server.Id == left);
             if (at < 0 || (_removals[at].Index <= floor && !isOut && _latest.Contains(left)))
             {
-                throw new ViolationException(Name, $"server {answer.Server} answered that it has left, but no configuration "
-                    + "has lost it");
+                throw new ViolationException(Name,
+                    $"server {answer.Server} answered that it has left, but no configuration removed it");
             }
 
             shown.Note(_removals[at].Index);
@@ -162,7 +162,8 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             && _lastLed.GetValueOrDefault(moved.To) <= _lastLed.GetValueOrDefault(moved.From))
         {
             throw new ViolationException(
-                Name, $"server {answer.Server} answered that leadership moved to {moved.To}, which did not lead meanwhile");
+                Name, $"server {answer.Server} answered that leadership moved to {moved.To}, which was not the leader at "
+                    + "any time during the request");
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class PagedList<T>
     {
         get
         {
-            Invariant.Require((uint)position < (uint)Count, "only what is there can be read");
+            Invariant.Require((uint)position < (uint)Count, "the index must be in the list");
             return ref _pages[position >> Shift][position & (PageSize - 1)];
         }
     }

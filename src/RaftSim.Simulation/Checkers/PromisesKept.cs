@@ -63,13 +63,13 @@ public sealed class PromisesKept : IChecker
         ref readonly RaftStatus now = ref observation.Now;
         if (now.Term < promise.Term)
         {
-            throw Broken(observation.Server, $"starts in term {now.Term}, but had spoken in term {promise.Term}");
+            throw Broken(observation.Server, $"starts in term {now.Term}, but had sent messages in term {promise.Term}");
         }
 
         if (now.Term == promise.VotedIn && now.Vote != promise.Vote)
         {
             throw Broken(observation.Server, $"starts in term {now.Term} with a vote for "
-                + $"{(now.Vote.IsNone ? "nobody" : now.Vote)}, but had told its vote for {promise.Vote}");
+                + $"{(now.Vote.IsNone ? "no server" : now.Vote)}, but had announced its vote for {promise.Vote}");
         }
 
         if (now.Term == promise.AcknowledgedIn && now.LastIndex < promise.Acknowledged)

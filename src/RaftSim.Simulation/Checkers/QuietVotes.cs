@@ -21,7 +21,7 @@ internal sealed class QuietVotes(SimWorld world)
     public string WhyNotSaid() => world.Leader is int leader && world.Node(leader).State.Autopilot is { } config
         ? UpgradeEnds.WhyNotSaid(
             ViewOf(world.Status(leader).Configuration, config), world.Node(leader).AutopilotState?.Upgrade)
-        : "nobody leads";
+        : "there is no leader";
 
     /// <summary>
     /// Returns whether every server knows all servers that are present, and no others, with the right votes.
@@ -53,7 +53,7 @@ internal sealed class QuietVotes(SimWorld world)
     {
         if (world.Leader is not int leader || world.Node(leader).State.Autopilot is not { } config)
         {
-            return (Liveness.Name, "nobody leads");
+            return (Liveness.Name, "there is no leader");
         }
 
         Configuration configuration = world.Status(leader).Configuration;

@@ -47,8 +47,8 @@ internal sealed class QuorumKept(Contacts contacts, ServerRegistry registry) : I
         if (left < Rulebook.Majority(after))
         {
             throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-                + $"{observation.Now.Term}, lost the quorum by the {act} of {subject.Id}: {left} of {after.VoterCount} voters "
-                + "are there");
+                + $"{observation.Now.Term}, lost the quorum by the {act} of {subject.Id}: {left} of "
+                + $"{after.VoterCount} voters are available");
         }
     }
 

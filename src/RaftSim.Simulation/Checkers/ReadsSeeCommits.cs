@@ -41,7 +41,7 @@ public sealed class ReadsSeeCommits(CommitHistory history) : IChecker
         if (reply.Index < committed)
         {
             throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index}, but "
-                + $"{committed} was committed before it was asked");
+                + $"{committed} was committed before the request");
         }
     }
 }

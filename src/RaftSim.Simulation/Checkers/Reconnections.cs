@@ -95,8 +95,8 @@ internal sealed class Reconnections(SimWorld world) : IChecker
         HasJudged |= now - since >= bound.Nanos;
         if (now - Math.Max(since, heard) >= bound.Nanos)
         {
-            throw new ViolationException(Name, $"server {leader.Number} leads and could reach server {other.Number} both "
-                + $"ways for {bound}, but they have not heard each other");
+            throw new ViolationException(Name, $"server {leader.Number} leads and could reach server {other.Number} both ways "
+                + $"for {bound.Rounded()}, but they have not heard from each other");
         }
     }
 

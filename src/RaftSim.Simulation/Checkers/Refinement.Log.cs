@@ -53,7 +53,7 @@ public sealed partial class Refinement
         }
 
         throw Broken(model, $"dropped its log from index {seen.ChangedFrom} on, which ended at {before.LastIndex}, but no leader "
-            + "has sent an entry of another term for that place");
+            + "has sent an entry of another term for that index");
     }
 
     // §3.5, §6.4: a leader appends entries of its own term, the first of them a no-op.
@@ -142,8 +142,8 @@ public sealed partial class Refinement
         LogIndex told = now.Role == RaftRole.Leader ? LogIndex.Zero : ToldCommit(model, log, now);
         if (now.Commit > told)
         {
-            throw Broken(model, $"is {now.Role} in term {now.Term} and takes index {now.Commit} of term {term} for committed, "
-                + $"but may do so up to {LogIndex.Max(told, before.Commit)}");
+            throw Broken(model, $"is {now.Role} in term {now.Term} and treats index {now.Commit} of term {term} as committed, "
+                + $"but may do so only up to {LogIndex.Max(told, before.Commit)}");
         }
     }
 

@@ -106,7 +106,9 @@ public sealed partial class Refinement
         if (model.IsCalled is bool isCalled && isCalled != message.IsTransfer)
         {
             throw Broken(model, $"asks for votes in term {message.Term} as "
-                + (isCalled ? "if nobody had asked it to" : "one whom the leader has asked to campaign, but it has not"));
+                + (isCalled ? "a normal candidate, but the leader had asked it to "
+                    + "campaign" : "the target of a leadership transfer, but the leader had "
+                    + "not asked it to campaign"));
         }
     }
 
@@ -153,8 +155,8 @@ public sealed partial class Refinement
         RequireCommitOf(model, message.Commit);
         if (message.Commit > LogIndex.Zero && message.Commit > model.MatchOf(message.To))
         {
-            throw Broken(model, $"tells {message.To} in term {message.Term} that index {message.Commit} is committed, but has "
-                + $"heard of it that its log matches up to {model.MatchOf(message.To)}");
+            throw Broken(model, $"reports to {message.To} in term {message.Term} that index {message.Commit} is committed, but "
+                + $"knows that follower's log to match only up to {model.MatchOf(message.To)}");
         }
     }
 
@@ -223,12 +225,12 @@ public sealed partial class Refinement
 
         if (owed.Commit > now.Commit)
         {
-            throw Broken(model, $"tells others that index {owed.Commit} is committed, but takes only {now.Commit} for it");
+            throw Broken(model, $"reports that index {owed.Commit} is committed, but its own commit index is {now.Commit}");
         }
 
         if (owed.Leads && (now.Role != RaftRole.Leader || now.Term != before))
         {
-            throw Broken(model, $"was a candidate in term {before} and speaks as its leader, but is {now.Role} in {now.Term}");
+            throw Broken(model, $"was a candidate in term {before} and acts as its leader, but is {now.Role} in {now.Term}");
         }
 
         owed.Clear();
@@ -255,8 +257,8 @@ public sealed partial class Refinement
 
         if (!owed.Called.IsNone)
         {
-            throw Broken(model, $"leads on in term {now.Term} and tells {owed.Called} to campaign, whose log is known to match "
-                + $"up to {model.MatchOf(owed.Called)} only");
+            throw Broken(model, $"still leads term {now.Term} and asks {owed.Called} to campaign, but that server's log is known "
+                + $"to match only up to {model.MatchOf(owed.Called)}");
         }
 
         foreach (ToldEntries sent in owed.Appends)
@@ -269,5 +271,5 @@ public sealed partial class Refinement
     }
 
     private ViolationException NotItsOwn(ModelServer model, Term term, LogIndex previous) =>
-        Broken(model, $"sends entries behind index {previous} in term {term} that are not in its log");
+        Broken(model, $"sends entries after index {previous} in term {term} that are not in its log");
 }

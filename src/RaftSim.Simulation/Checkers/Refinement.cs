@@ -106,7 +106,7 @@ public sealed partial class Refinement : IChecker
         Term newest = model.Newest > last.Term ? model.Newest : last.Term;
         if (now.Term > newest.Next)
         {
-            throw Broken(model, $"starts in term {now.Term}, but has stopped in {last.Term} and heard of none after {newest}");
+            throw Broken(model, $"starts in term {now.Term}, but stopped in term {last.Term} and saw no term after {newest}");
         }
 
         // A vote that was not durable may be lost, and the server may give another one at once.
@@ -114,7 +114,7 @@ public sealed partial class Refinement : IChecker
         if (isOther && !model.Heard.IsIncomplete && model.Heard.FindBallot(now.Term, now.Vote) is null)
         {
             throw Broken(
-                model, $"starts in term {now.Term} with a vote for {now.Vote}, but has stopped with one for {last.Vote}");
+                model, $"starts in term {now.Term} with a vote for {now.Vote}, but stopped with a vote for {last.Vote}");
         }
     }
 
@@ -159,8 +159,8 @@ public sealed partial class Refinement : IChecker
         bool isCalled = !hasLed && model.Heard.HasCall(last, isNext ? before.Leader : default);
         if (!isCalled && !hasAsked)
         {
-            throw Broken(model, $"was {before.Role} in term {before.Term} and campaigns in {now.Term}, but no majority has said "
-                + "that it would vote for it, and no leader of the term before that it is time");
+            throw Broken(model, $"was {before.Role} in term {before.Term} and campaigns in {now.Term}, but it won no pre-vote, "
+                + "and no leader of the previous term asked it to campaign");
         }
 
         RequireRight(model, now);
@@ -179,8 +179,8 @@ public sealed partial class Refinement : IChecker
             || before.ConfigurationIndex > before.Commit || now.ConfigurationIndex > now.Commit;
         if (!mayCampaign)
         {
-            throw Broken(model, $"campaigns in term {now.Term} without a vote in configuration {now.ConfigurationIndex}, which "
-                + "is committed");
+            throw Broken(model, $"campaigns in term {now.Term} without being a voter in configuration "
+                + $"{now.ConfigurationIndex}, which is committed");
         }
     }
 
@@ -218,8 +218,9 @@ public sealed partial class Refinement : IChecker
             || Rulebook.IsUpToDate(ballot.Last, now);
         if (!isUpToDate)
         {
-            throw Broken(model, $"voted for {now.Vote} in term {now.Term}, whose log ends at {ballot.Last.Index} with term "
-                + $"{ballot.Last.Term}, but its own at {before.LastIndex} with term {before.LastTerm}");
+            throw Broken(model, $"voted for {now.Vote} in term {now.Term}, although that server's log ends "
+                + $"at {ballot.Last.Index} with term {ballot.Last.Term}, and its own at {before.LastIndex} "
+                + $"with term {before.LastTerm}");
         }
     }
 
@@ -233,8 +234,8 @@ public sealed partial class Refinement : IChecker
         switch (now.Role)
         {
             case RaftRole.Leader when before.Role is not (RaftRole.Leader or RaftRole.Candidate) || !isSameTerm:
-                throw Broken(model, $"leads term {now.Term}, but was {before.Role} in term {before.Term}, and a term must be "
-                    + "durable before it is led");
+                throw Broken(model, $"leads term {now.Term}, but was {before.Role} in term {before.Term}, and a leader's "
+                    + "term must be durable first");
             case RaftRole.Candidate when now.Vote != now.Self || (isSameTerm && before.Role != RaftRole.Candidate):
                 throw Broken(model, $"is a candidate in term {now.Term}, but was {before.Role} in term {before.Term} and has a "
                     + $"vote for {Named(now.Vote)}");
@@ -245,7 +246,8 @@ public sealed partial class Refinement : IChecker
                 break;
             case RaftRole.Follower when isSameTerm && !model.Heard.HasLeader(now.Term)
                 && before.Role is RaftRole.Candidate or RaftRole.PreCandidate:
-                throw Broken(model, $"was {before.Role} in term {now.Term} and follows, but no leader of that term has spoken");
+                throw Broken(model,
+                    $"was {before.Role} in term {now.Term} and follows, but no leader of that term has sent a message");
         }
 
         RequireLeader(model, now, isSameTerm);
@@ -263,11 +265,11 @@ public sealed partial class Refinement : IChecker
         bool isKnown = now.Role == RaftRole.Leader ? now.Leader == now.Self : model.Heard.HasLeader(now.Term, now.Leader);
         if (!isKnown)
         {
-            throw Broken(model, $"follows {now.Leader} in term {now.Term}, which has not spoken as its leader");
+            throw Broken(model, $"follows {now.Leader} in term {now.Term}, which has sent no message as the leader of that term");
         }
     }
 
-    private static string Named(ServerId server) => server.IsNone ? "nobody" : server.Value;
+    private static string Named(ServerId server) => server.IsNone ? "no server" : server.Value;
 
     private ViolationException Broken(ModelServer model, string what) => new(Name, $"server {model.Number} {what}");
 }

@@ -114,12 +114,12 @@ internal sealed class RepliesOwed(
         if (isLate && couldAnswer(server))
         {
             throw new ViolationException(Name, $"server {server} has not answered {follower.Leader}, which it follows in term "
-                + $"{follower.Term}, for {bound}, although its disk has nothing to do");
+                + $"{follower.Term}, for {bound}, although its disk is idle");
         }
 
         if (follower.IsCallerForgotten && isCallerForgotten(server))
         {
-            throw new ViolationException(Name, $"server {server} runs and has not answered a caller");
+            throw new ViolationException(Name, $"server {server} is running but has not answered a caller");
         }
 
         (follower.SteppedAt, follower.IsCallerForgotten) = (at, isCallerForgotten(server));

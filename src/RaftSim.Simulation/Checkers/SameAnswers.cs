@@ -145,14 +145,15 @@ internal sealed class SameAnswers(SimWorld world)
         }
 
         string restored = $"a state machine that is restored from a snapshot of index {index} answers";
-        string cause = isLate ? "; commands show in it that were applied after it was captured, but before it was read" : "";
+        string cause = isLate ? "; the snapshot includes commands that were applied after it was "
+            + "captured, but before it was read" : "";
         foreach (Question question in questions)
         {
             QueryResult answer = copy.Ask(question.Query);
             if (!Same(answer, question.Answer))
             {
-                throw new ViolationException(Name, $"{restored} the query {Readable.Of(question.Query)} with {Text(answer)}, "
-                    + $"but the one that the snapshot was taken of answered {Text(question.Answer)}{cause}");
+                throw new ViolationException(Name, $"{restored} the query {Readable.Of(question.Query)} with {Text(answer)}, but "
+                    + $"the original state machine answered {Text(question.Answer)}{cause}");
             }
         }
 
@@ -162,8 +163,8 @@ internal sealed class SameAnswers(SimWorld world)
             if (!Same(expected[i], results[i]))
             {
                 string command = Readable.Of(world.MakeCommand(from + (ulong)i));
-                throw new ViolationException(Name, $"{restored} the command {command} with {Readable.Of(results[i].Span)}"
-                    + $", but the one that the snapshot was taken of answered {Readable.Of(expected[i].Span)}{cause}");
+                throw new ViolationException(Name, $"{restored} the command {command} with {Readable.Of(results[i].Span)}, but "
+                    + $"the original state machine answered {Readable.Of(expected[i].Span)}{cause}");
             }
         }
     }
@@ -210,7 +211,7 @@ internal sealed class SameAnswers(SimWorld world)
     }
 
     private static ViolationException Differs(string what, in Applied by) => new(Name, by.Restored > LogIndex.Zero
-        ? $"{what}; server {by.Server} had restored a snapshot of index {by.Restored}, which may lack something"
+        ? $"{what}; server {by.Server} had restored a snapshot of index {by.Restored}, which may be incomplete"
         : $"{what}; no snapshot was restored, so the answer depends on something besides the commands, such as a clock, random "
             + "numbers or earlier queries");
 

@@ -184,8 +184,8 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             case (GetAutopilotConfigRequest { Stale: false }, ErrorReply { Kind: ServerErrorKind.NotFound }):
                 if (_versions.Count > 0 && _versions[0].Index <= floor)
                 {
-                    throw new ViolationException(Name, $"server {answer.Server} answered that there are no settings, but "
-                        + $"{floor} had been shown before it was asked");
+                    throw new ViolationException(Name, $"server {answer.Server} answered that there are no settings, but {floor} "
+                        + "was already visible before the request");
                 }
 
                 break;
@@ -203,7 +203,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         if (at < 0)
         {
             throw new ViolationException(Name, $"server {server} answered that settings were {(isDone ? "" : "not ")}written, "
-                + $"but no write behind index {floor} came to that");
+                + $"but no write after index {floor} had that result");
         }
 
         shown.Note(writes.Done[at].Index);
@@ -228,7 +228,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         if (at + 1 < _versions.Count && _versions[at + 1].Index <= floor)
         {
             throw new ViolationException(Name, $"server {server} showed the settings of index {reply.ModifyIndex}, but {floor} "
-                + $"had been shown before it was asked, and index {_versions[at + 1].Index} replaced them");
+                + $"was already visible before the request, and index {_versions[at + 1].Index} replaced them");
         }
 
         shown.Note(reply.ModifyIndex);
@@ -240,15 +240,15 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             || _deposed.Exists(last => reply.Index > last && reply.Index <= last + UnseenMax);
         if (!wasThere)
         {
-            throw new ViolationException(Name, $"server {server} showed a configuration of index {reply.Index} that stood in no "
-                + "log there");
+            throw new ViolationException(Name,
+                $"server {server} showed a configuration of index {reply.Index} that no log had at that index");
         }
 
         LogIndex owed = _configurations.FindLast(index => index <= floor);
         if (!isStale && reply.Index < owed)
         {
             throw new ViolationException(Name, $"server {server} showed the configuration of index {reply.Index}, but {floor} "
-                + $"had been shown before it was asked, and index {owed} replaced it");
+                + $"was already visible before the request, and index {owed} replaced it");
         }
     }
 
@@ -267,8 +267,8 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
     {
         if (writes.Done.Count + writes.Told > writes.Calls - writes.Refused)
         {
-            throw new ViolationException(Name, $"settings were asked for {writes.Calls} times and refused {writes.Refused} "
-                + $"times, but came to the log {writes.Done.Count + writes.Told} times {when}");
+            throw new ViolationException(Name, $"settings were sent {writes.Calls} times and refused {writes.Refused} times, but "
+                + $"reached the log {writes.Done.Count + writes.Told} times {when}");
         }
     }
 

@@ -102,10 +102,10 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
     {
         if (first.Payload != second.Payload)
         {
-            return "another command";
+            return "a different command";
         }
 
-        return first.Sequence != second.Sequence ? "other commands before it" : "another answer";
+        return first.Sequence != second.Sequence ? "different preceding commands" : "a different answer";
     }
 
     private readonly record struct Record(

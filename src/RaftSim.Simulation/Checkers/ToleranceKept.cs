@@ -55,8 +55,8 @@ internal sealed class ToleranceKept(SettingsHistory settings, Contacts contacts)
         if (ends.All(end => now < end))
         {
             throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-                + $"{observation.Now.Term}, took the vote of {subject.Id}: the cluster could lose {before} servers, now {now}, "
-                + $"and {ends.Max()} when all is done");
+                + $"{observation.Now.Term}, demoted {subject.Id}: the failure tolerance was {before}, is now {now}, and will be "
+                + $"{ends.Max()} after all planned changes");
         }
     }
 

@@ -33,7 +33,7 @@ internal static class UpgradeEnds
     {
         if (said is null || Rulebook.CompareVersions(said.TargetVersion, view.Newest) != 0)
         {
-            return $"the leader takes \"{said?.TargetVersion}\" for the newest version, which is {view.Newest}";
+            return $"the leader treats \"{said?.TargetVersion}\" as the newest version, but the newest is {view.Newest}";
         }
 
         bool isRight = (view.Config.DisableUpgradeMigration, view.IsMixed, view.Old.Any(view.Votes)) switch

@@ -110,9 +110,8 @@ internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts
         {
             throw new ViolationException(Name, string.Create(
                 CultureInfo.InvariantCulture,
-                $"the autopilot of server {observation.Server}, leader of term {observation.Now.Term}, took the vote of "
-                    + $"{subject.Id}, which is alive: {others} servers run another version, and "
-                    + $"{_voters} voted before the upgrade"));
+                $"the autopilot of server {observation.Server}, leader of term {observation.Now.Term}, demoted {subject.Id}, "
+                    + $"which is alive: {others} servers run another version, and {_voters} voted before the upgrade"));
         }
     }
 
@@ -139,7 +138,7 @@ internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts
         }
 
         throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-            + $"{observation.Now.Term}, took the vote of {subject.Id}, which is healthy and was the only voter of zone {zone}");
+            + $"{observation.Now.Term}, demoted {subject.Id}, which is healthy and was the only voter of zone {zone}");
     }
 
     /// <summary>

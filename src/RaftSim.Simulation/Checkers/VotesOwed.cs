@@ -104,8 +104,8 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         HasJudged = true;
         if (now.Term < request.Term || (now.Term == request.Term && now.Vote != request.Candidate))
         {
-            throw new ViolationException(Name, $"server {server} heard no leader and had a free vote, but did not give it to "
-                + $"{request.Candidate}, whose log is at least as new, in term {request.Term}");
+            throw new ViolationException(Name, $"server {server} had no leader and had not voted, but did not vote for "
+                + $"{request.Candidate} in term {request.Term}, although that server's log is at least as new");
         }
     }
 

@@ -82,7 +82,7 @@ public sealed class CrashEnumeration
             _script(world);
             if (world.DiskOperations(point.Server) < point.Operation)
             {
-                throw new InvalidOperationException("the script did not come to the operation: it is not the same each time");
+                throw new InvalidOperationException("the script did not reach the operation: it is not deterministic");
             }
 
             Finish(world);
@@ -90,7 +90,7 @@ public sealed class CrashEnumeration
         }
         catch (Exception exception) when (exception is not (OutOfMemoryException or OperationCanceledException))
         {
-            string operation = _operations.GetValueOrDefault((point.Server, point.Operation), "an operation not known");
+            string operation = _operations.GetValueOrDefault((point.Server, point.Operation), "an unknown operation");
             return new CrashFailure(point, operation, exception);
         }
     }

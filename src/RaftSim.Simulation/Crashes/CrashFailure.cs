@@ -15,10 +15,10 @@ public sealed record CrashFailure(CrashPoint Point, string Operation, Exception 
         string what = Point.Moment switch
         {
             CrashMoment.Before => $"crashes before operation {Point.Operation} of its disk",
-            CrashMoment.After => $"crashes after operation {Point.Operation} of its disk, without having heard of it",
-            _ => $"hears that operation {Point.Operation} of its disk failed",
+            CrashMoment.After => $"crashes after operation {Point.Operation} of its disk, before it sees the completion",
+            _ => $"learns that operation {Point.Operation} of its disk failed",
         };
-        string loss = Point.Moment == CrashMoment.Failure ? "" : $"; what was not synced: {Point.Loss}";
-        return $"server {Point.Server} {what} ({Operation}){loss}\n{Cause.Message}\nonly this one: Run({Point})";
+        string loss = Point.Moment == CrashMoment.Failure ? "" : $"; unsynced data: {Point.Loss}";
+        return $"server {Point.Server} {what} ({Operation}){loss}\n{Cause.Message}\nto run only this case: Run({Point})";
     }
 }

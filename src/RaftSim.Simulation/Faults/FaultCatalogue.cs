@@ -47,11 +47,11 @@ internal static class FaultCatalogue
         Entry[] ordered = new Entry[FaultCounts.Kinds.Length];
         foreach (Entry entry in entries)
         {
-            Invariant.Require(ordered[(int)entry.Kind] is null, "a kind of fault is in the catalogue once");
+            Invariant.Require(ordered[(int)entry.Kind] is null, "a kind of fault must be in the catalogue only once");
             ordered[(int)entry.Kind] = entry;
         }
 
-        Invariant.Require(Array.TrueForAll(ordered, entry => entry is not null), "every kind of fault is in the catalogue");
+        Invariant.Require(Array.TrueForAll(ordered, entry => entry is not null), "every kind of fault must be in the catalogue");
         return ordered;
     }
 

@@ -143,7 +143,7 @@ internal static class LeadershipFaults
         strike.Impairs([server], () =>
         {
             Turn(1);
-            strike.World.Say($"links to s{server} are as before");
+            strike.World.Say($"links to s{server} are back to normal");
         }, TimeoutOf(strike) + (late * 2));
 
         void Turn(int times)

@@ -217,13 +217,13 @@ internal static class NetworkFaults
         int bytesPerSecond = BandwidthMin << strike.Draw.Below(DegreeKey.Degree, 8);
         OnLink(
             strike,
-            $"carries {bytesPerSecond} bytes a second",
+            $"carries {bytesPerSecond} bytes per second",
             (network, from, to, isOn) => network.Limit(from, to, isOn ? bytesPerSecond : null, isOn ? strike.OnEffect : null));
     }
 
     private static void BulkStall(FaultStrike strike) => OnLink(
         strike,
-        "carries nothing in bulk",
+        "blocks bulk traffic",
         (network, from, to, isOn) => network.StallBulk(from, to, isOn, isOn ? strike.OnEffect : null));
 
     // Changes one link in one direction for a while.
@@ -239,7 +239,7 @@ internal static class NetworkFaults
             strike.Impairs([from, to], () =>
             {
                 turn(network, from, to, false);
-                strike.World.Say($"link s{from}>s{to} is as before");
+                strike.World.Say($"link s{from}>s{to} is back to normal");
             });
         }
     }
@@ -251,7 +251,7 @@ internal static class NetworkFaults
             int one = strike.LeaderOrServer;
             int other = strike.Other(one);
             strike.World.Network.Reset(one, other, strike.OnEffect);
-            strike.World.Say($"connection of s{one} and s{other} breaks");
+            strike.World.Say($"connection between s{one} and s{other} breaks");
             if (strike.IsOverdue)
             {
                 // Often no message is under way at this moment.
@@ -268,7 +268,7 @@ internal static class NetworkFaults
         strike.Impairs(strike.Shuffled(), () =>
         {
             network.Slow(1);
-            strike.World.Say("network is quick again");
+            strike.World.Say("network speed is back to normal");
         });
     }
 
@@ -280,7 +280,7 @@ internal static class NetworkFaults
         strike.Impairs(strike.Shuffled(), () =>
         {
             network.SetBurstLoss(0);
-            strike.World.Say("network loses no more");
+            strike.World.Say("network stops losing messages");
         });
     }
 

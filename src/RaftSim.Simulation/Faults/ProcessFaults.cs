@@ -129,12 +129,12 @@ internal static class ProcessFaults
         SimServer server = strike.World.Servers[strike.LeaderOrServer];
         server.SlowStepEffect.Set(strike.OnEffect);
         server.StepMean = Duration.Milliseconds(1L << strike.Draw.Below(DegreeKey.Degree, 7));
-        strike.World.Say($"s{server.Number} takes {server.StepMean} for a step");
+        strike.World.Say($"s{server.Number} takes {server.StepMean.Rounded()} per step");
         strike.Impairs([server.Number], () =>
         {
             server.StepMean = Duration.Zero;
             server.SlowStepEffect.Set(null);
-            strike.World.Say($"s{server.Number} is quick again");
+            strike.World.Say($"s{server.Number} runs at normal speed again");
         });
     }
 
@@ -143,12 +143,12 @@ internal static class ProcessFaults
         SimServer server = strike.World.Servers[strike.LeaderOrServer];
         server.SlowApplyEffect.Set(strike.OnEffect);
         server.ApplyMean = Duration.Milliseconds(1L << strike.Draw.Below(DegreeKey.Degree, 10));
-        strike.World.Say($"s{server.Number} takes {server.ApplyMean} to apply a batch");
+        strike.World.Say($"s{server.Number} takes {server.ApplyMean.Rounded()} to apply a batch");
         strike.Impairs([server.Number], () =>
         {
             server.ApplyMean = Duration.Zero;
             server.SlowApplyEffect.Set(null);
-            strike.World.Say($"s{server.Number} applies quickly again");
+            strike.World.Say($"s{server.Number} applies batches at normal speed again");
         });
     }
 

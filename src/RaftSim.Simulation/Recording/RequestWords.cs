@@ -43,7 +43,7 @@ internal static class RequestWords
         CommandReply command => $"applied at {command.Index}",
         QueryReply query => $"as of {query.Index}",
         SessionReply session => $"session {session.Session}",
-        SetAutopilotConfigReply set => set.Applied ? "settings written" : "settings not written: another index",
+        SetAutopilotConfigReply set => set.Applied ? "settings written" : "settings not written: the index does not match",
         ErrorReply error => $"{error.Kind}: {error.Text}",
         DoneReply => "done",
         _ => reply.GetType().Name,

@@ -73,7 +73,7 @@ public sealed class RunRecord
     internal long? SettledAt { get; private set; }
 
     internal SimWorld World =>
-        _world ?? throw new InvalidOperationException("a record belongs to a world: set SimWorld.Record first");
+        _world ?? throw new InvalidOperationException("the record has no world: set SimWorld.Record first");
 
     internal long Now => World.Timeline.Now;
 
@@ -101,7 +101,7 @@ public sealed class RunRecord
     {
         if (_world is not null && _world != world)
         {
-            throw new InvalidOperationException("a record belongs to one world");
+            throw new InvalidOperationException("a record can belong to only one world");
         }
 
         _world = world;

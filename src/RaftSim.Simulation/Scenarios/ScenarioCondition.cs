@@ -41,7 +41,7 @@ internal sealed class ScenarioCondition(ScenarioWho who)
                 return As(world => world.Leader is null ? "there is no leader" : null);
             case [ScenarioWho.Leader, string word]:
                 return who.TryFind(word, out Func<SimWorld, int> find)
-                    ?? As(world => world.Leader == find(world) ? null : WhoLeads(world) ?? "no server leads");
+                    ?? As(world => world.Leader == find(world) ? null : WhoLeads(world) ?? "no server is the leader");
             case ["no-leader"]:
                 return As(WhoLeads);
             case ["healthy"]:
@@ -67,7 +67,7 @@ internal sealed class ScenarioCondition(ScenarioWho who)
             case ["vote" or "no-vote" or "removed", _, ..]:
                 return Standing(words);
             default:
-                return new($"what can be expected: {string.Join("; ", _forms)}",
+                return new($"the conditions are: {string.Join("; ", _forms)}",
                     words.Length > 0 && !_names.Contains(words[0], StringComparer.Ordinal) ? words[0] : last, _names);
         }
     }
@@ -95,13 +95,14 @@ internal sealed class ScenarioCondition(ScenarioWho who)
         return null;
     }
 
-    private static string? WhoLeads(SimWorld world) => world.Leader is int leader ? $"{world.NameOf(leader)} leads" : null;
+    private static string? WhoLeads(SimWorld world) => world.Leader is int leader ? $"{world.NameOf(leader)} "
+        + "is the leader" : null;
 
     private Problem? ByState(Func<SimWorld, AutopilotState, string?> whyNot) => As(world => (world.Leader, StateOf(world)) switch
     {
         (null, _) => "there is no leader",
         (_, { } state) => whyNot(world, state),
-        _ => "the leader has not judged the health yet",
+        _ => "the leader has not checked the cluster's health yet",
     });
 
     private Problem? ByVotes(Func<SimWorld, Configuration, string?> whyNot) => As(world =>

@@ -27,7 +27,7 @@ internal sealed partial class ScenarioParser
 
         if (Scenario.IsSwarm)
         {
-            return "does not go with swarm, whose seed decides what its servers are";
+            return "cannot be used with swarm, where the seed defines the servers";
         }
 
         if (words[0] is "autopilot")
@@ -87,7 +87,8 @@ internal sealed partial class ScenarioParser
         names = isAboutAll ? [.. Enumerable.Range(0, Founders).Select(server => $"s{server}")] : names;
         if (words[0] is "name" && (names.Length > 1 || IsName(value)))
         {
-            return new(names.Length > 1 ? "a name is that of one server: name NAME WHO" : $"'{value}' is a name already", value);
+            return new(names.Length > 1 ? "a name must refer to one server: name NAME "
+                + "WHO" : $"'{value}' is already a name", value);
         }
 
         // A server can be named s1, for example. While lines assign names, numbers keep their original meaning.
@@ -101,7 +102,7 @@ internal sealed partial class ScenarioParser
 
             if (ScenarioWho.IsReserved(name))
             {
-                return new("who that is follows from the seed: name a server, such as s0", name);
+                return new("the seed decides which server that is: name a server, such as s0", name);
             }
 
             Scenario = Scenario with { Cluster = Scenario.Cluster.With(find(null!), Change) };
@@ -136,7 +137,7 @@ internal sealed partial class ScenarioParser
 
         if (Scenario.IsSwarm)
         {
-            return new("does not go with swarm, whose seed decides which servers come", line.Words[2]);
+            return new("cannot be used with swarm, where the seed decides which servers join", line.Words[2]);
         }
 
         ScenarioCluster cluster = Scenario.Cluster;
@@ -164,7 +165,7 @@ internal sealed partial class ScenarioParser
         Duration at = Scenario.Duration;
         if (time is not null && !TryReadTime(time, out at))
         {
-            return new("at is followed by a time, such as 1500ms, and a verb", time);
+            return new("at must be followed by a time, such as 1500ms, and a verb", time);
         }
 
         if (at > Scenario.Duration)
@@ -188,7 +189,7 @@ internal sealed partial class ScenarioParser
         Duration span = Duration.Zero;
         if (bound >= 0 && (line.Words.Length != bound + 2 || !TryReadTime(line.Words[^1], out span)))
         {
-            return new("for is followed by a time, such as 5s: never CONDITION for TIME", line.Words[^1]);
+            return new("for must be followed by a time, such as 5s: never CONDITION for TIME", line.Words[^1]);
         }
 
         ScenarioCondition condition = new(Who);
@@ -213,7 +214,8 @@ internal sealed partial class ScenarioParser
         if (!Decision.TryParse(text, out Decision decision))
         {
             return new(
-                "a decision is one of: strike FAULT N at TIME; message FAULT FROM TO N; request N; requests; nothing", words[0]);
+                "a decision must be one of: strike FAULT N at TIME; message FAULT FROM TO N; request N; requests; nothing",
+                words[0]);
         }
 
         if (Math.Max(decision.From, decision.To) >= Scenario.ServerCount)

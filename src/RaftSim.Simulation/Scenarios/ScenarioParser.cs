@@ -79,7 +79,7 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
         bool isMany = words[0] is "at" or "only" or "require" or "expect" or "never" || IsAboutCluster(words);
         if (!isMany && !_seen.Add(words[0]))
         {
-            return "is there twice";
+            return "appears twice";
         }
 
         switch (words)
@@ -134,7 +134,7 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
         string[] forms = [.. _forms.Where(form => string.Equals(form.Split(' ')[0], word, StringComparison.Ordinal))];
         return forms.Length > 0
             ? new($"must be: {string.Join("; or: ", forms)}", word)
-            : new($"a line is one of: {string.Join("; ", _forms)}", word, _firstWords);
+            : new($"a line must be one of: {string.Join("; ", _forms)}", word, _firstWords);
     }
 
     private Problem? ReadSeed(string text)

@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Scenarios;
 internal static class ScenarioSettings
 {
     private const string FlagRule = "must be true or false";
-    private const string CountRule = "must be a whole number from 0 on";
+    private const string CountRule = "must be a whole number, 0 or more";
     private const string TimeRule = "must be a time, such as 200ms or 10s";
 
     private static readonly string[] _forms =

@@ -29,7 +29,7 @@ internal sealed partial class ScenarioVerb
 
     private static void Transfer(SimWorld world, int asked, int to)
     {
-        world.Tell("the operator moves leadership to {who}", to);
+        world.Tell("the operator transfers leadership to {who}", to);
         Ask(world, asked, new TransferLeadershipRequest(null, world.AddressOf(to).Value));
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class ScenarioVerb
         }
 
         return changes.Length == 0
-            ? new("autopilot is followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
+            ? new("autopilot must be followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
             : To(isNamed ? words[1] : Leader, (world, server) =>
             {
                 world.Tell($"the operator sets {string.Join(", ", changes)}");
@@ -107,7 +107,7 @@ internal sealed partial class ScenarioVerb
 
         return words.Length == within + 2
             ? At(words[^1], span => Always(world => world.ExpectWithin(span, () => condition.WhyNot(world), text)))
-            : new("within is followed by a time, such as 30s", words[^1]);
+            : new("within must be followed by a time, such as 30s", words[^1]);
     }
 
     private static void Require(SimWorld world, ScenarioCondition condition, string text)

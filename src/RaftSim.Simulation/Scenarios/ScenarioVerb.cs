@@ -80,7 +80,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
         ["remove", string asked, string gone] => Both(asked, gone, Remove),
         ["propose", string name, string text] => To(name, (world, server) =>
             Ask(world, server, new ProposeRequest(Encoding.UTF8.GetBytes(text.Trim('"'))))),
-        ["propose", _, _, _, ..] => new("a text with blanks stands in quotation marks: propose WHO \"some words\"", words[0]),
+        ["propose", _, _, _, ..] => new("a text with spaces must be in quotation marks: propose WHO \"some words\"", words[0]),
         ["autopilot", _, ..] => Configure(),
         ["add", _, ..] => Add(),
         ["upgrade", _, _, ..] => Upgrade(),
@@ -95,7 +95,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
     {
         int place = Array.IndexOf(_verbs, words[0]);
         return place < 0
-            ? new($"a verb is one of: {string.Join(", ", _verbs)}", words[0], _verbs)
+            ? new($"a verb must be one of: {string.Join(", ", _verbs)}", words[0], _verbs)
             : new($"must be: {_forms[place]}", words[0]);
     }
 
@@ -105,7 +105,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
     {
         if (!world.IsUp(server))
         {
-            Fail($"s{server} is down and cannot be asked");
+            Fail($"s{server} is down and cannot receive requests");
         }
 
         world.Request(server, request);
@@ -142,7 +142,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
 
         string[] names = [.. Enum.GetNames<SimDiskCrash>().Select(FaultCounts.Kebab)];
         return new(
-            $"'{loss}' is not a way to lose what was not synced: use one of {string.Join(", ", names)}", loss, names);
+            $"'{loss}' is not a loss mode for unsynced data: use one of {string.Join(", ", names)}", loss, names);
     }
 
     private static Problem? At(string time, Func<Duration, Problem?> read) =>
@@ -153,7 +153,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
     private static Problem? Times(string text, Func<int, Problem?> read) =>
         TryReadNumber(text, out int times) && times is > 0 and <= SimWorld.TimesMax
             ? read(times)
-            : new($"'{text}' must be a whole number above 0; 1 is as quick as usual", text);
+            : new($"'{text}' must be a whole number above 0; 1 is normal speed", text);
 
     private Problem? SlowDisk(string name, string text) =>
         Times(text, times => To(name, (world, server) => world.SlowDisk(server, times)));
@@ -170,7 +170,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
 
         return TryReadNumber(text, out int bytes) && bytes >= SimWorld.BytesPerSecondMin
             ? Link(from, to, (world, one, other) => world.LimitLink(one, other, bytes))
-            : new($"'{text}' must be none, or a number of bytes a second from {SimWorld.BytesPerSecondMin} on", text);
+            : new($"'{text}' must be none, or at least {SimWorld.BytesPerSecondMin} bytes per second", text);
     }
 
     // The leader is not known before the step is carried out.
@@ -213,7 +213,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Auto
         {
             if (bar >= 0 && servers.Length + rest(world).Length != world.ServerCount)
             {
-                Fail($"a partition names all of {world.ServerCount} servers, or one side only");
+                Fail($"a partition must name all {world.ServerCount} servers, or only one side");
             }
 
             world.Partition(servers);

@@ -80,7 +80,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
                     i + 1 < words.Length ? words[++i] : "", NumberStyles.None, CultureInfo.InvariantCulture, out int number);
                 if (!isNumber || number < 1 || number > _count)
                 {
-                    return new($"the number of any servers must be from 1 to {_count}", words[i]);
+                    return new($"the number after 'any' must be from 1 to {_count}", words[i]);
                 }
 
                 parts.Add(world => world.AnyUp(number, _ => true));

@@ -58,19 +58,19 @@ public sealed record ShrunkRun
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         return string.Create(culture, $$"""
-            #pragma warning disable IDE0005 // The file stands alone, wherever it is put.
+            #pragma warning disable IDE0005 // The file is self-contained, so it compiles in any project.
             using RaftSim;
             using RaftSim.Simulation;
             using Xunit;
 
             namespace RaftSim.Simulation.Tests.Worlds;
 
-            /// <summary>What is left of a run that failed.</summary>
+            /// <summary>A failing run, reduced to the decisions that matter.</summary>
             public sealed class Seed{{Scenario.Seed}}Tests
             {
-                // Goal: what was found once stays found: {{Short}}.
+                // Goal: this failure does not return: {{Short}}.
                 [Fact]
-                public void What_seed_{{Scenario.Seed}}_decides_breaks_no_promise() =>
+                public void Seed_{{Scenario.Seed}}_has_no_violation() =>
                     {{Code()}}
                         .RequireSuccess();
             }
@@ -104,12 +104,12 @@ public sealed record ShrunkRun
         text.Append(culture, $"{Decisions.Count} of {Before} decisions are left after {Runs} runs");
         if (Scenario.Only is null)
         {
-            return text.Append(IsCut ? ": nothing else was tried" : ": it does not come about by decisions").ToString();
+            return text.Append(IsCut ? ": nothing else was tried" : ": the failure does not depend on any decision").ToString();
         }
 
         foreach (DecisionEntry entry in Decisions)
         {
-            text.Append(culture, $"\nat {entry.At} {entry.Words}  ({entry.Decision})");
+            text.Append(culture, $"\nat {entry.At.Rounded()} {entry.Words}  ({entry.Decision})");
         }
 
         return text.Append('\n').Append(Failure).ToString();
@@ -119,8 +119,8 @@ public sealed record ShrunkRun
         Result.Violation is { } violation ? $"{Short}: {violation.Explanation.ReplaceLineEndings(" ")}" : Short;
 
     private string Short => Result.Violation is { } violation
-        ? $"{violation.Checker} after {violation.Time}"
-        : "no promise was broken";
+        ? $"{violation.Checker} after {violation.Time.Rounded()}"
+        : "no violations";
 
     private string Explain(Decision decision)
     {
@@ -128,8 +128,8 @@ public sealed record ShrunkRun
         {
             if (entry.Decision == decision)
             {
-                string words = entry.Words.Length == 0 ? "nothing is told of it" : entry.Words.ReplaceLineEndings(" ");
-                return decision.Kind is DecisionKind.Strike or DecisionKind.Blow ? words : $"at {entry.At} {words}";
+                string words = entry.Words.Length == 0 ? "no reported effect" : entry.Words.ReplaceLineEndings(" ");
+                return decision.Kind is DecisionKind.Strike or DecisionKind.Blow ? words : $"at {entry.At.Rounded()} {words}";
             }
         }
 
@@ -153,8 +153,8 @@ public sealed record ShrunkRun
 
     private string Start => _adjust is null
         ? ".Run()"
-        : "// The run had options of its own: put in here what was given to the Shrinker.\n"
-            + "            .Run(adjust: TheOptionsOfTheRun)";
+        : "// The run had custom options: pass the same ones that the Shrinker received.\n            "
+            + ".Run(adjust: TheOptionsOfTheRun)";
 
     private string World()
     {

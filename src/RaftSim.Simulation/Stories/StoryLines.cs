@@ -8,10 +8,10 @@ internal static class StoryLines
 
     private static readonly Duration _together = Duration.Seconds(1);
 
-    /// <summary>
-    /// The lines.</summary> <param name="events">What happens, in any order.</param> <param name="nameOf">Names a
-    /// server.</param> <param name="reportAt">What the cluster reports at a time.
-    /// </param>
+    /// <summary>Returns the lines for the events, in order of time.</summary>
+    /// <param name="events">The events, in any order.</param>
+    /// <param name="nameOf">Returns the name of a server.</param>
+    /// <param name="reportAt">Returns what the cluster reports at a time.</param>
     public static IReadOnlyList<StoryLine> Make(
         IEnumerable<StoryEvent> events, Func<int, string> nameOf, Func<Duration, (StoryHealth Health, int Tolerance)> reportAt)
     {
@@ -69,7 +69,7 @@ internal static class StoryLines
                 shortened.Add(last with
                 {
                     At = lines[at + size].At,
-                    Text = $"The same {rounds - 1} times more, until {RunStory.Round(last.At)}.",
+                    Text = $"This repeats {rounds - 1} more times, until {RunStory.Round(last.At)}.",
                 });
             }
 

@@ -94,7 +94,7 @@ internal sealed partial class StoryTeller
             _lostAt ??= world.SinceStart;
             if (world.SinceStart - _lostAt == _shortGap)
             {
-                _events.Add(new(_lostAt.Value, "no server leads", -1, "leaderless"));
+                _events.Add(new(_lostAt.Value, "there is no leader", -1, "leaderless"));
             }
 
             return;
@@ -103,7 +103,7 @@ internal sealed partial class StoryTeller
         string gap = _lostAt is { } lost ? $", after {RunStory.Round(world.SinceStart - lost)} without a leader" : "";
         if (leader != _leader || gap.Length > 0)
         {
-            Add($"{StoryText.Who} leads{(leader == _leader ? " again" : "")}{gap}", leader.Value, "leads");
+            Add($"{StoryText.Who} becomes the leader{(leader == _leader ? " again" : "")}{gap}", leader.Value, "leads");
         }
 
         _leader = leader;
@@ -129,12 +129,12 @@ internal sealed partial class StoryTeller
             bool isVoter = member.Suffrage == Suffrage.Voter;
             if (_votes?.Contains(member.Id) != true)
             {
-                AddChange(member.Id, "", $"{StoryText.Who} is admitted{(isVoter ? "" : ", without a vote so far")}", "admitted");
+                AddChange(member.Id, "", $"{StoryText.Who} is admitted{(isVoter ? "" : " without a vote")}", "admitted");
             }
             else if (isVoter != _votes.IsVoter(member.Id))
             {
-                string given = isVoter ? $"gives {StoryText.Who} a vote" : $"takes the vote of {StoryText.Who}";
-                AddChange(member.Id, $"{Autopilot} {given}", $"{StoryText.Who} {(isVoter ? "gets a vote" : "loses its vote")}",
+                string given = isVoter ? $"promotes {StoryText.Who}" : $"demotes {StoryText.Who}";
+                AddChange(member.Id, $"{Autopilot} {given}", $"{StoryText.Who} {(isVoter ? "is promoted" : "is demoted")}",
                     isVoter ? "promoted" : "demoted", isVoter ? EventAction.Promote : EventAction.Demote);
             }
         }
@@ -188,7 +188,7 @@ internal sealed partial class StoryTeller
         return (isDead, isSilent) switch
         {
             (true, _) => "is reported as failed",
-            (_, true) => "does not answer",
+            (_, true) => "does not respond",
             _ => $"is unhealthy{reason}",
         };
     }

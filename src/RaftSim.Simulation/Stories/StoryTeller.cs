@@ -76,8 +76,8 @@ internal sealed partial class StoryTeller(SimWorld world)
         }
 
         // The story already mentions a requested stop and a planned restart.
-        string does = words[1].Split(", as ")[0];
-        bool isKnown = does is "stops" || does.StartsWith("is asked as", StringComparison.Ordinal)
+        string does = words[1].Split("; unsynced data: ")[0];
+        bool isKnown = does is "stops" || does.StartsWith("receives request", StringComparison.Ordinal)
             || (does is "starts" && _restarting.TryGetValue(server, out Duration until) && world.SinceStart <= until);
         if (!isKnown)
         {
@@ -98,12 +98,12 @@ internal sealed partial class StoryTeller(SimWorld world)
         Duration end = world.SinceStart;
         if (_lostAt is { } lost && end - lost < _shortGap)
         {
-            _events.Add(new(lost, "no server leads", -1, "leaderless"));
+            _events.Add(new(lost, "there is no leader", -1, "leaderless"));
         }
 
         if (result.Violation is { } violation)
         {
-            Add($"a promise is broken, which is a defect: {violation.Checker}: {violation.Explanation}", -1, "violation");
+            Add($"a checker found a violation, which is a bug: {violation.Checker}: {violation.Explanation}", -1, "violation");
         }
 
         (StoryHealth Health, int Tolerance) last = ReportAt(end);
@@ -114,7 +114,7 @@ internal sealed partial class StoryTeller(SimWorld world)
         return new RunStory
         {
             Seed = seed,
-            Lines = [.. lines, new StoryLine(end, last.Health, last.Tolerance, $"The end: {Describe()}.")],
+            Lines = [.. lines, new StoryLine(end, last.Health, last.Tolerance, $"End of the run: {Describe()}.")],
             Broken = _broken,
             Leaderless = _leaderless,
             OnTheBrink = _onTheBrink,
@@ -134,10 +134,10 @@ internal sealed partial class StoryTeller(SimWorld world)
     {
         int[] voters = [.. Voters];
         string[] down = [.. voters.Where(server => !world.IsUp(server)).Select(world.NameOf)];
-        string leads = world.Leader is int leader ? $"{world.NameOf(leader)} leads" : "no server leads";
-        string votes = string.Create(CultureInfo.InvariantCulture, $"{voters.Length} {(voters.Length == 1 ? "votes" : "vote")}");
+        string leads = world.Leader is int leader ? $"{world.NameOf(leader)} is the leader" : "there is no leader";
+        string votes = string.Create(CultureInfo.InvariantCulture, $"{voters.Length} voter{(voters.Length == 1 ? "" : "s")}");
         string missing = down.Length == 0 ? "" : $", of which {StoryText.Join(down)} {(down.Length > 1 ? "are" : "is")} down";
-        return $"{leads}, {votes}: {StoryText.Join([.. voters.Select(world.NameOf)])}{missing}";
+        return $"{leads}; {votes}: {StoryText.Join([.. voters.Select(world.NameOf)])}{missing}";
     }
 
     private void Add(string form, int server, string key) => _events.Add(new(world.SinceStart, form, server, key));

@@ -60,7 +60,6 @@ internal static class StoryText
         "is" => "are",
         "has" => "have",
         "does" => "do",
-        "loses" or "leaves" => verb[..^1],
         _ when verb.EndsWith("shes", StringComparison.Ordinal) => verb[..^2],
         _ when verb.EndsWith('s') => verb[..^1],
         _ => verb,

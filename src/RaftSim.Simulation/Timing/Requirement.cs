@@ -47,7 +47,7 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
 
         if (what == RunMeasure.Standstill && percent < 100)
         {
-            error = "of the standstill there is only the longest: 'standstill max <= TIME'";
+            error = "standstill supports only max: 'standstill max <= TIME'";
             return false;
         }
 
@@ -71,12 +71,12 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
         };
         if (took > Limit)
         {
-            return $"{this} was asked for, but it was {took}";
+            return $"{this} is required, but the result was {took.RoundedAgainst(Limit)}";
         }
 
         return HasMeasured(times)
             ? null
-            : $"{this} was asked for, but "
+            : $"{this} is required, but "
                 + (Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover");
     }
 

@@ -76,12 +76,10 @@ public sealed class Spans
         return Duration.Zero;
     }
 
-    /// <summary>
-    /// Returns a human-readable summary: the times within which half, 99 of 100 and all of them were over.
-    /// </summary>
+    /// <summary>Returns a human-readable summary: the median, the 99th percentile and the maximum.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"half within {Rounded(Percentile(50))}, 99 of 100 within {Rounded(Percentile(99))}, all within {Rounded(Max)}");
+        $"median {Percentile(50).Rounded()}, p99 {Percentile(99).Rounded()}, max {Max.Rounded()}");
 
     /// <summary>Returns the number of durations in each bucket that is not empty.</summary>
     internal SortedDictionary<int, long> Buckets()
@@ -123,18 +121,6 @@ public sealed class Spans
         }
 
         return spans;
-    }
-
-    /// <summary>Rounds to three digits, for better readability.</summary>
-    internal static Duration Rounded(Duration span)
-    {
-        long unit = 1;
-        while (span.Nanos / unit >= 1_000)
-        {
-            unit *= 10;
-        }
-
-        return new Duration(checked((span.Nanos + (unit / 2)) / unit * unit));
     }
 
     private static int BucketOf(long nanos)

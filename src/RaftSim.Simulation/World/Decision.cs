@@ -72,7 +72,8 @@ public readonly record struct Decision : IComparable<Decision>
     /// <param name="at">When the fault strikes, since the start of the world.</param>
     public static Decision Strike(FaultKind fault, ulong number, Duration at) => FaultCatalogue.Strikes(fault)
         ? new() { Kind = DecisionKind.Strike, Fault = fault, Number = number, At = at }
-        : throw new ArgumentException($"{FaultCounts.NameOf(fault)} does not strike", nameof(fault));
+        : throw new ArgumentException(
+            $"{FaultCounts.NameOf(fault)} is not a fault that occurs at a point in time", nameof(fault));
 
     /// <summary>Creates a single blow of an ambush, without the others.</summary>
     /// <param name="ambush">The number of the ambush among strikes of its kind.</param>

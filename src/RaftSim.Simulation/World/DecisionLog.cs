@@ -38,7 +38,7 @@ public sealed class DecisionLog
             return;
         }
 
-        string what = at == entry.At ? words : $"at {at} {words}";
+        string what = at == entry.At ? words : $"at {at.Rounded()} {words}";
         string more = entry.Words.Length == 0 ? what : $"{entry.Words}, {what}";
         _entries[place] = entry with { Words = more.Length > WordsMax ? entry.Words + AndMore : more };
     }

@@ -126,8 +126,8 @@ internal sealed class SessionClient(SimWorld world)
         Int128 unused = (Int128)(gone.AnsweredAt!.Value - _usedAt).Nanos * (1_000_000 + world.Options.DriftPpmMax);
         if (unused <= (Int128)_lifetime.Nanos * 1_000_000)
         {
-            world.Fail("sessions-last", $"session {_session} of {_lifetime} was used at {_usedAt}, but gone at "
-                + $"{gone.AnsweredAt}");
+            world.Fail("sessions-last", $"session {_session} with a lifetime of {_lifetime.Rounded()} had expired only "
+                + $"{(gone.AnsweredAt.Value - _usedAt).RoundedAgainst(_lifetime.Rounded())} after its last use");
         }
     }
 

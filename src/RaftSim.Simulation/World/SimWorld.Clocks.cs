@@ -34,7 +34,7 @@ public sealed partial class SimWorld
     {
         SimServer corrected = _servers[server];
         corrected.WallSkew += by;
-        Say(corrected, $"has a wall clock that jumps by {by}");
+        Say(corrected, $"has a wall clock that jumps by {by.Rounded()}");
         if (corrected.Node is { } node)
         {
             corrected.WallClockOrigin += by;

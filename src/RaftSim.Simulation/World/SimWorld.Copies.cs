@@ -76,7 +76,7 @@ public sealed partial class SimWorld
     {
         if (!IsCopy(ServerOf(copy, nameof(copy)).Number))
         {
-            throw new ArgumentException($"server {copy} is no copy", nameof(copy));
+            throw new ArgumentException($"server {copy} is not a copy", nameof(copy));
         }
 
         if (IsHere(copy))

@@ -41,7 +41,7 @@ public sealed partial class SimWorld
     internal void CrashBeforeSync(int server, SimDiskCrash loss, Action onEffect)
     {
         _servers[server].CrashBeforeSync = (loss, onEffect);
-        Say(_servers[server], "is to crash before its disk is next synced");
+        Say(_servers[server], "will crash before the next sync of its disk");
     }
 
     private void CompleteDisk(SimServer server, in SimEvent next)
@@ -106,7 +106,7 @@ public sealed partial class SimWorld
         server.CrashPoint = null;
         if (server.IsUp)
         {
-            Stop(server, $"crashes, as {point.Loss} has it");
+            Stop(server, $"crashes; unsynced data: {point.Loss}");
         }
 
         Draw draw = Draw.Of(Seed, Concern.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);
@@ -128,7 +128,7 @@ public sealed partial class SimWorld
     {
         At(server).CrashAtIo = operations;
         At(server).CrashAtIoEffect.Set(onEffect);
-        Say(At(server), $"is to crash after {operations} more operations of its disk");
+        Say(At(server), $"will crash after {operations} more operations of its disk");
     }
 
     private void ScheduleDisk(SimServer server, ulong wake, Duration delay)
@@ -182,7 +182,7 @@ public sealed partial class SimWorld
         full.Disk.IsFull = isFull;
         full.FullDiskEffect.Set(isFull ? Once(FaultKind.FullDisk) : null);
         Disturb(full);
-        Say(full, isFull ? "has a full disk" : "has space on its disk");
+        Say(full, isFull ? "has a full disk" : "has free disk space again");
     }
 
     /// <summary>
@@ -199,7 +199,7 @@ public sealed partial class SimWorld
         SimServer stalled = ServerOf(server);
         stalled.DiskStall = span;
         stalled.StalledDiskEffect.Set(Once(FaultKind.StalledDisk));
-        Say(stalled, $"has a disk that stalls for {span}");
+        Say(stalled, $"has a disk that stalls for {span.Rounded()}");
         Disturb(stalled);
     }
 
@@ -220,14 +220,14 @@ public sealed partial class SimWorld
         if (fault is not (SimDiskFault.SyncFailure or SimDiskFault.Failure or SimDiskFault.SyncLie or SimDiskFault.Misdirected
             or SimDiskFault.WriteTorn))
         {
-            throw new ArgumentException($"{fault} befalls no operation", nameof(fault));
+            throw new ArgumentException($"{fault} does not apply to disk operations", nameof(fault));
         }
 
         SimServer failing = ServerOf(server);
         if (failing.IsUp && failing.Doom == PendingDiskLoss.None)
         {
             failing.Disk.FailNext(fault);
-            Say(failing, $"has a disk whose next operation suffers {fault}");
+            Say(failing, $"will have the fault {fault} in its next disk operation");
             bool isLost = fault is SimDiskFault.SyncLie or SimDiskFault.Misdirected;
             failing.Doom = isLost ? PendingDiskLoss.Lost : PendingDiskLoss.None;
         }
@@ -253,7 +253,7 @@ public sealed partial class SimWorld
             rotten.Doom = PendingDiskLoss.Rotten;
             rotten.RottenSince = rotten.Incarnation;
             _faults.Fired(FaultKind.BitRot);
-            Say(rotten, "has a rotten disk");
+            Say(rotten, "has bit rot on its disk");
         }
     }
 

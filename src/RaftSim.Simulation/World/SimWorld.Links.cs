@@ -45,7 +45,7 @@ public sealed partial class SimWorld
         int least = bytesPerSecond ?? BytesPerSecondMin;
         ArgumentOutOfRangeException.ThrowIfLessThan(least, BytesPerSecondMin, nameof(bytesPerSecond));
         Network.Limit(from, to, bytesPerSecond, bytesPerSecond is null ? null : Once(FaultKind.Bandwidth));
-        Handicap(FaultKind.Bandwidth, from, to, bytesPerSecond is not null, $"carries {bytesPerSecond} bytes a second");
+        Handicap(FaultKind.Bandwidth, from, to, bytesPerSecond is not null, $"carries {bytesPerSecond} bytes per second");
     }
 
     /// <summary>Stops or resumes the bulk lane of a link, which carries entries and snapshots.</summary>
@@ -58,7 +58,7 @@ public sealed partial class SimWorld
     {
         RequireLink(from, to);
         Network.StallBulk(from, to, isStalled, isStalled ? Once(FaultKind.BulkStall) : null);
-        Handicap(FaultKind.BulkStall, from, to, isStalled, "carries nothing in bulk");
+        Handicap(FaultKind.BulkStall, from, to, isStalled, "blocks bulk traffic");
     }
 
     /// <summary>Cuts both directions between two servers. All others still reach both.</summary>
@@ -72,7 +72,7 @@ public sealed partial class SimWorld
         Action onEffect = Once(FaultKind.CutLink);
         Network.Block(one, other, onEffect);
         Network.Block(other, one, onEffect);
-        Say($"s{one} and s{other} do not reach each other");
+        Say($"s{one} and s{other} cannot reach each other");
     }
 
     /// <summary>Ends <see cref="CutLink"/>, and <see cref="Block"/> in both directions.</summary>
@@ -87,7 +87,7 @@ public sealed partial class SimWorld
         Network.Unblock(other, one);
         Disturb(At(one));
         Disturb(At(other));
-        Say($"s{one} and s{other} reach each other again");
+        Say($"s{one} and s{other} can reach each other again");
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ public sealed partial class SimWorld
     {
         RequireLink(one, other);
         Network.Reset(one, other, Once(FaultKind.ConnectionReset));
-        Say($"connection of s{one} and s{other} breaks");
+        Say($"connection between s{one} and s{other} breaks");
     }
 
     // Records faults that are not visible as cut links, for the checkers that judge whether any server is left out.
@@ -116,7 +116,7 @@ public sealed partial class SimWorld
             Recover([from, to], isCut: false);
         }
 
-        Say($"link s{from}>s{to} {(isOn ? what : "is as before")}");
+        Say($"link s{from}>s{to} {(isOn ? what : "is back to normal")}");
     }
 
     private void EndHandicaps()
@@ -189,7 +189,7 @@ public sealed partial class SimWorld
         {
             Network.Join();
             NoteDisturbed();
-            Say("network is whole");
+            Say("network partition ends");
         }
     }
 

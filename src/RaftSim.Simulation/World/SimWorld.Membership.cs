@@ -103,7 +103,7 @@ public sealed partial class SimWorld
         Kill(server);
         At(server).Presence = Presence.Gone;
         Record?.Became(server, LaneState.Gone);
-        Say(At(server), "is taken away for good");
+        Say(At(server), "is shut down permanently");
     }
 
     // Completes the changes that operators have begun.
@@ -165,7 +165,7 @@ public sealed partial class SimWorld
     internal void HasLeft(int server)
     {
         _hasLeavers = true;
-        Say(At(server), "has left for good");
+        Say(At(server), "has left permanently");
     }
 
     /// <summary>

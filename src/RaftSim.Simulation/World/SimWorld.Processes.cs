@@ -94,7 +94,7 @@ public sealed partial class SimWorld
         crashed.RestartAt = long.MaxValue;
         if (crashed.IsUp)
         {
-            Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes, as {loss} has it");
+            Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes; unsynced data: {loss}");
             Draw draw = Draw.Of(Seed, Concern.Disk).At(crashed.Number).At(crashed.Incarnation);
             crashed.Disk.Crash(draw.At(DiskKey.Crash).Stream(), loss);
             _faults.Fired(FaultKind.Crash);
@@ -146,7 +146,7 @@ public sealed partial class SimWorld
         {
             paused.Pause(Timeline.Now, checked(Timeline.Now + span.Nanos), Once(FaultKind.Pause) + onEffect);
             Record?.Paused(server, paused.PausedUntil);
-            Say(paused, $"pauses for {span}");
+            Say(paused, $"pauses for {span.Rounded()}");
         }
     }
 
@@ -257,7 +257,7 @@ public sealed partial class SimWorld
         bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None;
         if (Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)
         {
-            throw new ViolationException("no-fatal", $"server {server.Number} gave up: {reason}");
+            throw new ViolationException("no-fatal", $"server {server.Number} stopped with an error: {reason}");
         }
 
         bool isRefused = server.Doom == PendingDiskLoss.Rotten && !server.IsObserved;

@@ -90,10 +90,10 @@ public sealed partial class SimWorld
 
     internal static string Gist(ServerRequest request) => request switch
     {
-        ProposeRequest { Session: null } propose => $"for a command of {propose.Payload.Length} bytes",
-        ProposeRequest { Session: { } session } => $"for command {session}",
-        TransferLeadershipRequest transfer => $"to move leadership to {transfer.Id ?? transfer.Address ?? "the best"}",
-        RemoveServerRequest remove => $"to remove {remove.Id ?? remove.Address}",
+        ProposeRequest { Session: null } propose => $"a command of {propose.Payload.Length} bytes",
+        ProposeRequest { Session: { } session } => $"command {session}",
+        TransferLeadershipRequest transfer => $"transfer leadership to {transfer.Id ?? transfer.Address ?? "the best voter"}",
+        RemoveServerRequest remove => $"remove {remove.Id ?? remove.Address}",
         QueryRequest query => query.Stale ? "a stale query" : "a query",
         _ => request.GetType().Name,
     };
@@ -120,29 +120,33 @@ public sealed partial class SimWorld
             ", ",
             string.Create(culture, $"election timeout {options.ElectionTimeout}"),
             DescribeShape(),
-            options.Id.IsNone ? "drawn ids" : "given ids",
-            Options.EncodesMessages ? "messages as bytes" : "messages as objects",
-            string.Create(culture, $"delays from {Options.Network.DelayMin} and {Options.Network.DelayMean} more"),
+            options.Id.IsNone ? "random server ids" : "fixed server ids",
+            Options.EncodesMessages ? "messages encoded as bytes" : "messages passed as objects",
+            string.Create(culture,
+                $"network delay {Options.Network.DelayMin.Rounded()} plus {Options.Network.DelayMean.Rounded()} on average"),
             DescribeMessageFaults(),
-            string.Create(culture, $"operations of disks from {Options.Disk.OperationMin} to {Options.Disk.OperationMax}"),
-            string.Create(culture, $"syncs from {Options.Disk.SyncMin} to {Options.Disk.SyncMax}"),
-            Options.Disk.CopiesOnWrite ? "every write needs space" : "only longer files need space",
-            string.Create(culture, $"batches applied in {Options.ApplyMean}"),
-            string.Create(culture, $"steps of {Options.StepMean}"),
-            string.Create(culture, $"clocks up to {Options.DriftPpmMax} ppm fast or slow"),
-            $"wall clocks up to {Options.WallSkewMax} off",
-            options.ReadLease ? $"leases with a bound of {options.ClockDriftPpmMax} ppm" : "no leases",
+            string.Create(culture,
+                $"disk operations {Options.Disk.OperationMin.Rounded()} to {Options.Disk.OperationMax.Rounded()}"),
+            string.Create(culture, $"syncs {Options.Disk.SyncMin.Rounded()} to {Options.Disk.SyncMax.Rounded()}"),
+            Options.Disk.CopiesOnWrite ? "copy-on-write disks" : "disks that overwrite in place",
+            string.Create(culture, $"mean apply time {Options.ApplyMean.Rounded()}"),
+            string.Create(culture, $"mean step time {Options.StepMean.Rounded()}"),
+            string.Create(culture, $"clock drift up to {Options.DriftPpmMax} ppm"),
+            $"wall clock skew up to {Options.WallSkewMax.Rounded()}",
+            options.ReadLease ? $"read leases with a drift bound of {options.ClockDriftPpmMax} ppm" : "no read leases",
             string.Create(culture, $"a snapshot every {options.SnapshotEntries} entries or {options.SnapshotBytes} bytes"),
-            string.Create(culture, $"{options.TrailingEntries} kept behind it, chunks of {options.SnapshotChunkBytes}"),
-            string.Create(culture, $"segments of {options.SegmentBytes}, appends of {options.AppendEntriesMax} entries or "
-                + $"{options.AppendBytesMax} bytes, {options.InflightAppendsMax} at a time"),
-            string.Create(culture, $"at most {options.UncommittedEntriesMax} entries uncommitted"),
-            string.Create(culture, $"faults that last {FaultInjector.SpanOf(Seed, _plan)}"),
+            string.Create(culture,
+                $"{options.TrailingEntries} trailing entries, snapshot chunks of {options.SnapshotChunkBytes} bytes"),
+            string.Create(culture, $"log segments of {options.SegmentBytes} bytes, appends of up to {options.AppendEntriesMax} "
+                + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
+            string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
+            string.Create(culture, $"fault duration {FaultInjector.SpanOf(Seed, _plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
-            FaultInjector.IsReckless(Seed, _plan) ? "disks lost while others seem dead" : "no more disks lost than is safe",
-            string.Create(culture, $"a request every {_work.Gap}, {_work.ReadsPerMille} of 1000 reads, "
-                + $"{_work.SessionsPerMille} by {_work.SessionClients} callers with sessions"));
+            FaultInjector.IsReckless(Seed, _plan) ? "disk loss even while other servers "
+                + "seem dead" : "disk loss only within safe limits",
+            string.Create(culture, $"a request every {_work.Gap.Rounded()} (per 1000 requests: {_work.ReadsPerMille} reads, "
+                + $"{_work.SessionsPerMille} in sessions), session clients: {_work.SessionClients}"));
     }
 
     private string DescribeShape()
@@ -160,7 +164,7 @@ public sealed partial class SimWorld
             string zone = server.Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "no zone");
             string version = one.VersionBy(server.Options.InitialAutopilot);
             string replica = one.IsReplica ? " replica" : "";
-            string comes = server.Number < ServerCount - Options.Newcomers ? "" : " later";
+            string comes = server.Number < ServerCount - Options.Newcomers ? "" : " (joins later)";
             servers.Add(string.Create(culture, $"s{server.Number} {zone} {version}{replica}{comes}"));
         }
 
@@ -171,9 +175,10 @@ public sealed partial class SimWorld
     {
         LinkOptions worst = FaultRates.Worsen(Seed, AskedKinds, Options.Network);
         CultureInfo culture = CultureInfo.InvariantCulture;
-        return string.Create(culture, $"of 1000 messages {worst.DropPerMille} lost, {worst.DuplicatePerMille} twice, ")
-            + string.Create(culture, $"{worst.ReorderPerMille} out of order, {worst.SlowPerMille} held up, ")
-            + string.Create(culture, $"{worst.LateCopyPerMille} again much later, {worst.CorruptPerMille} damaged");
+        return string.Create(culture, $"message faults per 1000 ({worst.DropPerMille} dropped, ")
+            + string.Create(culture, $"{worst.DuplicatePerMille} duplicated, {worst.ReorderPerMille} reordered, ")
+            + string.Create(culture,
+                $"{worst.SlowPerMille} delayed, {worst.LateCopyPerMille} duplicated late, {worst.CorruptPerMille} corrupted)");
     }
 
     private string DescribeGaps()
@@ -181,8 +186,8 @@ public sealed partial class SimWorld
         string[] gaps =
         [
             .. AskedKinds.Where(FaultCatalogue.Strikes)
-                .Select(kind => $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(Seed, kind)}"),
+                .Select(kind => $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(Seed, kind).Rounded()}"),
         ];
-        return gaps.Length == 0 ? "none that strike" : $"on average {string.Join(", ", gaps)}";
+        return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
     }
 }

@@ -29,7 +29,7 @@ public sealed partial class SimWorld
         asked.Open.Add(made);
         if (Trace is not null || Cause is not null)
         {
-            Say(asked, $"is asked as request {made.Id} {GistInWords(request)}");
+            Say(asked, $"receives request {made.Id}: {GistInWords(request)}");
         }
 
         _hash.Add(Timeline.Now);
@@ -102,23 +102,23 @@ public sealed partial class SimWorld
         }
         catch (Exception exception) when (exception is not ViolationException)
         {
-            throw Unfit($"no {what} could be made: {exception}");
+            throw Unfit($"the workload failed to create a {what}: {exception}");
         }
 
         if (made is null || again is null)
         {
-            throw Unfit($"a {what} was made that is null");
+            throw Unfit($"the workload created a null {what}");
         }
 
         if (made.Length > Limits.CommandBytesMax)
         {
-            throw Unfit($"a {what} of {made.Length} bytes was made: at most {Limits.CommandBytesMax} are allowed");
+            throw Unfit($"the workload created a {what} of {made.Length} bytes: at most {Limits.CommandBytesMax} are allowed");
         }
 
         return made.AsSpan().SequenceEqual(again)
             ? made
-            : throw Unfit($"a {what} must follow from its random source alone, but the same random numbers gave "
-                + $"{Readable.Of(made)} and then {Readable.Of(again)}");
+            : throw Unfit($"a {what} must depend only on its random source, but the same random numbers gave {Readable.Of(made)} "
+                + $"and then {Readable.Of(again)}");
     }
 
     private static ViolationException Unfit(string why) => new("workload", why);
@@ -126,7 +126,7 @@ public sealed partial class SimWorld
     // Commands that the user supplies are readable; those for TallyMachine are not.
     private string GistInWords(ServerRequest request) => request switch
     {
-        ProposeRequest { Session: null } propose when HasOwnCommands => $"for the command {Readable.Of(propose.Payload.Span)}",
+        ProposeRequest { Session: null } propose when HasOwnCommands => $"the command {Readable.Of(propose.Payload.Span)}",
         QueryRequest query when HasOwnCommands => $"the query {Readable.Of(query.Query.Span)}",
         _ => Gist(request),
     };

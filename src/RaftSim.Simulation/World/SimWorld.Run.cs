@@ -60,7 +60,7 @@ public sealed partial class SimWorld
         Rule.RequireLength(duration, nameof(duration));
         if (_injector is not null)
         {
-            throw new InvalidOperationException("a world runs by itself only once");
+            throw new InvalidOperationException("Run can be called only once on a world");
         }
 
         try
@@ -199,7 +199,7 @@ public sealed partial class SimWorld
         {
             if (_faults[kind] == 0)
             {
-                Fail("never-struck", $"{FaultCounts.NameOf(kind)} was asked for, but never struck within {_duration}");
+                Fail("never-struck", $"{FaultCounts.NameOf(kind)} was requested, but never occurred within {_duration}");
             }
         }
     }

@@ -264,8 +264,8 @@ public sealed partial class SimWorld
             since = hasBegun && never.WhyNot(this) is null ? since ?? Now : null;
             if (since is { } begin && Now - begin >= never.Span)
             {
-                throw ScenarioVerb.Failure($"{never.Text}: but it was so at {SinceStart - (Now - begin)}"
-                    + (never.Span > Duration.Zero ? $", for {never.Span} and longer" : ""));
+                throw ScenarioVerb.Failure($"{never.Text}: but it was true at {(SinceStart - (Now - begin)).Rounded()}"
+                    + (never.Span > Duration.Zero ? $", for at least {never.Span}" : ""));
             }
 
             return true;

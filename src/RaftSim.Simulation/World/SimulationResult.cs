@@ -96,14 +96,15 @@ public sealed record SimulationResult
     /// One line: <c>passed: …</c>, or <c>FAILED after TIME: CHECKER: …</c> with the beginning of the explanation.
     /// </summary>
     public string Verdict => Violation is { } violation
-        ? string.Create(CultureInfo.InvariantCulture, $"FAILED after {violation.Time}: {violation.Checker}: {Explained[0]}")
-        : "passed: no promise was broken";
+        ? string.Create(CultureInfo.InvariantCulture,
+            $"FAILED after {violation.Time.Rounded()}: {violation.Checker}: {Explained[0]}")
+        : "passed: no violations";
 
     /// <summary>A few human-readable lines: verdict, replay command and figures, without the make-up of the world.</summary>
     public string Outcome => $"{Verdict}\nreplay: {ReplayCommand}\n{Describe("")}";
 
     /// <summary>What the run did and the make-up of the world, in a few human-readable lines.</summary>
-    public string Figures => Describe($"\nmade of: {Traits}");
+    public string Figures => Describe($"\nsetup: {Traits}");
 
     // An exception has a line for each call.
     private string[] Explained => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];
@@ -115,9 +116,9 @@ public sealed record SimulationResult
     {
         StringBuilder text = new();
         CultureInfo culture = CultureInfo.InvariantCulture;
-        text.Append(culture, $"{Servers} servers, {Elapsed} of virtual time, {Events} events, ")
+        text.Append(culture, $"{Servers} servers, {Elapsed.Rounded()} of virtual time, {Events} events, ")
             .Append(culture, $"{MessagesDelivered} of {MessagesSent} messages delivered")
-            .Append(culture, $"{(CopiesDelivered > 0 ? $", and {CopiesDelivered} copies" : "")}\n")
+            .Append(culture, $"{(CopiesDelivered > 0 ? $", plus {CopiesDelivered} duplicates" : "")}\n")
             .Append(culture, $"{Elections} elections, {Committed} entries committed, {Answered} of {Requests} requests ")
             .Append(culture, $"answered, {Acknowledged} commands acknowledged\n")
             .Append(culture, $"{Times}\n")
@@ -130,13 +131,13 @@ public sealed record SimulationResult
 
         if (!IsRecoverable)
         {
-            text.Append("\nmore disks are lost than the cluster can do without: it was not asked to recover");
+            text.Append("\nmore disks were lost than the cluster can tolerate, so its recovery was not checked");
         }
 
         text.Append(traits);
         if (Explained is [_, string rest])
         {
-            text.Append(culture, $"\nmore of the failure:\n{rest}");
+            text.Append(culture, $"\nfailure details:\n{rest}");
         }
 
         return text.ToString();

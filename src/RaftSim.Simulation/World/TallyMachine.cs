@@ -93,7 +93,7 @@ public sealed class TallyMachine : IStateMachine
             {
                 Invariant.Require(
                     state.Slice(i, first.Length).SequenceEqual(first) && state.Length == StateBytes,
-                    "a snapshot is restored as it was captured");
+                    "a restored snapshot must equal the captured one");
             }
 
             machine.Count = BinaryPrimitives.ReadUInt64LittleEndian(first);

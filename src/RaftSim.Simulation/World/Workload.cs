@@ -66,7 +66,7 @@ public sealed record Workload
         Rule.RequirePerMille(SessionsPerMille, nameof(SessionsPerMille));
         Rule.Require(SessionClients >= 1, nameof(SessionClients), SessionClients, "must be at least 1");
         Rule.Require(PayloadBytesMax >= sizeof(ulong), nameof(PayloadBytesMax), PayloadBytesMax, "must be at least 8");
-        Rule.Require(Query is null || Command is not null, nameof(Query), "alone", "must come with Command");
+        Rule.Require(Query is null || Command is not null, nameof(Query), "alone", "must be set together with Command");
     }
 
     /// <summary>The same, with the values of another one where this one has the defaults.</summary>

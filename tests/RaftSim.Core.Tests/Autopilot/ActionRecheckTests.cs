@@ -9,13 +9,14 @@ public sealed class ActionRecheckTests
 {
     // Goal: a promotion is issued only for a healthy server without a vote that the policy still wants to promote.
     [Theory]
-    [InlineData("failed", "it is no longer healthy (not alive: membership has it as failed)", ReasonCode.Unhealthy)]
-    [InlineData("slow", "it is no longer healthy (last contact 1s over 200ms)", ReasonCode.Unhealthy)]
-    [InlineData("promoted", "it has a vote already", ReasonCode.HasVote)]
+    [InlineData("failed", "it is no longer healthy (not alive: its member status is failed)", ReasonCode.Unhealthy)]
+    [InlineData("slow", "it is no longer healthy (last contact 1s ago, more than LastContactThreshold 200ms)",
+        ReasonCode.Unhealthy)]
+    [InlineData("promoted", "it is already a voter", ReasonCode.HasVote)]
     [InlineData("removed", "it is no longer in the Raft configuration", ReasonCode.NotInConfiguration)]
     [InlineData("off", "reconciliation is off", ReasonCode.SwitchedOff)]
     [InlineData("unconfigured", "reconciliation is off", ReasonCode.SwitchedOff)]
-    [InlineData("other policy", "the policy no longer asks for it", ReasonCode.Policy)]
+    [InlineData("other policy", "the policy no longer requires it", ReasonCode.Policy)]
     public void Promotion_is_dropped_when_its_ground_is_gone(string meanwhile, string why, ReasonCode reason)
     {
         var bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
@@ -30,13 +31,14 @@ public sealed class ActionRecheckTests
     [Theory]
     [InlineData("alive", "it is alive again", ReasonCode.IsBack)]
     [InlineData("removed", "it is no longer in the Raft configuration", ReasonCode.NotInConfiguration)]
-    [InlineData("forgotten", "membership no longer knows it", ReasonCode.NotKnown)]
+    [InlineData("forgotten", "it is no longer in the member list", ReasonCode.NotKnown)]
     [InlineData("off", "reconciliation is off", ReasonCode.SwitchedOff)]
-    [InlineData("no clean-up", "the clean-up of dead servers is off", ReasonCode.SwitchedOff)]
+    [InlineData("no clean-up", "dead server cleanup is off", ReasonCode.SwitchedOff)]
     [InlineData("more wanted", "removing it would leave 3 voters, fewer than MinQuorum 4", ReasonCode.MinQuorum)]
     [InlineData("others removed", "one round removes at most 0 of 2 voters", ReasonCode.RoundLimit)]
-    [InlineData("others failed", "only 1 of the 3 voters left would be alive, no majority", ReasonCode.NoMajority)]
-    [InlineData("spared", "the policy spares it", ReasonCode.Policy)]
+    [InlineData("others failed",
+        "only 1 of the 3 remaining voters would be alive, which is not a majority", ReasonCode.NoMajority)]
+    [InlineData("spared", "the policy does not allow its removal", ReasonCode.Policy)]
     public void Removal_is_dropped_when_its_ground_is_gone(string meanwhile, string why, ReasonCode reason)
     {
         var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
@@ -66,7 +68,7 @@ public sealed class ActionRecheckTests
         var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Stale("s4"), Stale("s5"));
         Meanwhile(bench, static bench => bench["s5"].Status = NodeStatus.Failed);
         Assert.Equal(AutopilotActionKind.RemoveStale, Assert.Single(bench.Actions).Kind);
-        Assert.Contains("did not remove stale server s5: membership knows it again", bench.Events);
+        Assert.Contains("did not remove stale server s5: it is in the member list again", bench.Events);
 
         bench.Run(Duration.Seconds(10));
         Assert.Equal(AutopilotActionKind.RemoveFailed, bench.Actions[^1].Kind);
@@ -82,7 +84,8 @@ public sealed class ActionRecheckTests
         bench.Run(Duration.Seconds(10));
         Assert.Empty(bench.Actions);
         Assert.Contains(
-            "did not remove failed server s3: only 2 of the 4 voters left would be alive, no majority", bench.Events);
+            "did not remove failed server s3: only 2 of the 4 remaining voters would be alive, which is not a majority",
+            bench.Events);
 
         // The reason stays the same in every round, and is reported once.
         bench.Events.Clear();
@@ -98,7 +101,7 @@ public sealed class ActionRecheckTests
         bench.Started();
         bench.Run(Duration.Seconds(10));
         Assert.Empty(bench.Actions);
-        Assert.Contains("did not remove stale server s1: it leads", bench.Events);
+        Assert.Contains("did not remove stale server s1: it is the leader", bench.Events);
     }
 
     // Goal: a removal counts immediately, even if membership carries it out later (raft-autopilot, shared budget).
@@ -123,8 +126,8 @@ public sealed class ActionRecheckTests
 
     // Goal: a demotion is dropped if the server leads, or if no healthy majority would remain.
     [Theory]
-    [InlineData("s1", "it leads, and leadership moves first")]
-    [InlineData("s2", "only 1 of the 2 voters left would be healthy, no majority")]
+    [InlineData("s1", "it is the leader, and leadership must be transferred first")]
+    [InlineData("s2", "only 1 of the 2 remaining voters would be healthy, which is not a majority")]
     public void Demotion_is_dropped_when_it_would_do_harm(string server, string why)
     {
         var bench = new DriverBench(new("s1"), new("s2"), Failed("s3"));
@@ -163,7 +166,7 @@ public sealed class ActionRecheckTests
             bench.Promoter.Fixed!.Changes = new([], [new("s5"), new("s3")], default);
         });
         Assert.Equal(["s2"], bench.Actions.Select(action => action.Server.ToString()));
-        Assert.Contains("did not demote s3: s5, which is not healthy, loses its vote first", bench.Events);
+        Assert.Contains("did not demote s3: s5 is unhealthy and is demoted first", bench.Events);
 
         bench.CarriesOut = true;
         bench.Run(Duration.Seconds(20));
@@ -172,8 +175,8 @@ public sealed class ActionRecheckTests
 
     // Goal: leadership is transferred only to a healthy voter.
     [Theory]
-    [InlineData("s2", "it is not healthy (not alive: membership has it as failed)")]
-    [InlineData("s3", "it has no vote")]
+    [InlineData("s2", "it is not healthy (not alive: its member status is failed)")]
+    [InlineData("s3", "it is not a voter")]
     public void Transfer_to_who_cannot_lead_is_dropped(string server, string why)
     {
         var bench = new DriverBench(new("s1"), Failed("s2"), NonVoter("s3"), new("s4"));
@@ -182,7 +185,7 @@ public sealed class ActionRecheckTests
         bench.Started();
         bench.Run(Duration.Seconds(10));
         Assert.Empty(bench.Actions);
-        Assert.Contains($"did not move leadership to {server}: {why}", bench.Events);
+        Assert.Contains($"did not transfer leadership to {server}: {why}", bench.Events);
 
         bench.Promoter.Fixed.Changes = new([], [], new("s4"));
         bench.Run(Duration.Seconds(10));

@@ -95,7 +95,7 @@ public sealed class AutopilotDriverActionTests
         bench.Run(Duration.Seconds(10));
         Assert.Equal(
             [AutopilotActionKind.Promote, AutopilotActionKind.RemoveFailed], bench.Actions.Select(action => action.Kind));
-        Assert.Contains("removing failed server s3: membership has it as failed", bench.Events);
+        Assert.Contains("removing failed server s3: its member status is failed", bench.Events);
     }
 
     // Goal: a health monitor sees a server fail before autopilot removes it. A failure that no published state has
@@ -109,7 +109,7 @@ public sealed class AutopilotDriverActionTests
 
         bench.Run(Duration.Milliseconds(500));
         Assert.Empty(bench.Actions);
-        Assert.Contains("kept s3: no state has shown yet that it is dead", bench.Events);
+        Assert.Contains("kept s3: no health check has confirmed yet that it is dead", bench.Events);
         bench.Run(Duration.Milliseconds(9_999));
         Assert.Equal(NodeStatus.Failed, bench.Driver.State!.Find(new("s3"))!.Server.NodeStatus);
         Assert.Empty(bench.Actions);
@@ -315,7 +315,7 @@ public sealed class AutopilotDriverActionTests
         DriverBench bench = new(new("s2"), new("s3"));
         bench.Started();
         bench.Run(Duration.Seconds(30));
-        Assert.Single(bench.Events, text => text == "cannot reconcile: there is no state with a leader in it yet");
+        Assert.Single(bench.Events, text => text == "cannot reconcile: the autopilot state has no leader yet");
     }
 
     private static Peer NonVoter(string id) => new(id) { Suffrage = RaftSuffrage.NonVoter };

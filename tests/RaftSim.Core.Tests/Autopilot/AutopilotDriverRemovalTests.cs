@@ -40,6 +40,6 @@ public sealed class AutopilotDriverRemovalTests
         bench.Run(Duration.Zero);
 
         Assert.Empty(bench.Actions);
-        Assert.Contains("kept s4: no state has shown yet that it is dead", bench.Events);
+        Assert.Contains("kept s4: no health check has confirmed yet that it is dead", bench.Events);
     }
 }

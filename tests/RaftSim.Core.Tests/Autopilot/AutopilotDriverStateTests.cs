@@ -261,7 +261,8 @@ public sealed class AutopilotDriverStateTests
 
         Assert.Same(before, bench.Driver.State);
         Assert.Single(bench.States);
-        Assert.Equal("no new state: there is no autopilot configuration yet", Assert.Single(bench.Events[1..]));
+        Assert.Equal(
+            "cannot update the autopilot state: there is no autopilot configuration yet", Assert.Single(bench.Events[1..]));
 
         bench.Config = AutopilotConfig.Default;
         bench.Run(Duration.Seconds(2));
@@ -280,7 +281,7 @@ public sealed class AutopilotDriverStateTests
         bench.Run(Duration.Seconds(6));
         Assert.Equal(
             [
-                "s3 is unhealthy: last contact 312ms over 200ms",
+                "s3 is unhealthy: last contact 312ms ago, more than LastContactThreshold 200ms",
                 "the cluster is unhealthy: failure tolerance 0, unhealthy: s3",
             ],
             bench.Events);
@@ -293,12 +294,12 @@ public sealed class AutopilotDriverStateTests
 
     // Goal: each health rule has its own human-readable reason.
     [Theory]
-    [InlineData(0, 3, 600, "400 entries behind, more than 250")]
-    [InlineData(0, 2, 1_000, "term 2 is not 3")]
-    [InlineData(0, 4, 1_000, "term 4 is not 3")]
+    [InlineData(0, 3, 600, "400 entries behind, more than MaxTrailingLogs 250")]
+    [InlineData(0, 2, 1_000, "its last log term is 2, but the leader's is 3")]
+    [InlineData(0, 4, 1_000, "its last log term is 4, but the leader's is 3")]
     [InlineData(-1, 3, 1_000, "never contacted by the leader")]
     [InlineData(0, 0, 0, "it has not reported yet")]
-    [InlineData(200_000_001, 3, 1_000, "last contact 200.000001ms over 200ms")]
+    [InlineData(200_000_001, 3, 1_000, "last contact 201ms ago, more than LastContactThreshold 200ms")]
     public void Reasons_are_given(long contact, ulong term, ulong index, string reason)
     {
         DriverBench bench = Three();
@@ -388,7 +389,7 @@ public sealed class AutopilotDriverStateTests
         DriverBench bench = Three();
         bench["s3"].Status = NodeStatus.Failed;
         bench.Started();
-        Assert.Contains("s3 is unhealthy: not alive: membership has it as failed", bench.Events);
+        Assert.Contains("s3 is unhealthy: not alive: its member status is failed", bench.Events);
     }
 
     // Goal: the constructor refuses intervals that cannot work.

@@ -117,7 +117,7 @@ public sealed class AutopilotEngineTests
         AutopilotState state = Compute(without);
         Assert.False(state.Healthy);
         Assert.All(state.Servers, server => Assert.False(server.Health.Healthy));
-        Assert.Equal("the leader's log is not known", AutopilotEngine.ExplainHealth(without, state.Servers[1]));
+        Assert.Equal("the leader's last log index is unknown", AutopilotEngine.ExplainHealth(without, state.Servers[1]));
     }
 
     // Goal: with an odd number of voters, an unhealthy one is demoted before any promotion (raft-autopilot v0.3.0).
@@ -163,7 +163,7 @@ public sealed class AutopilotEngineTests
         var promoter = new FixedPromoter { Changes = new([], [], new("s9")) };
         ReconcilePlan plan = AutopilotEngine.Reconcile(inputs, Compute(inputs), promoter);
         Assert.Empty(plan.Actions);
-        Assert.Equal("cannot move leadership to s9: it is not in the Raft configuration", plan.Error);
+        Assert.Equal("cannot transfer leadership to s9: it is not in the Raft configuration", plan.Error);
     }
 
     // Goal: every refused change is reported with its reason and the server's human-readable name.

@@ -19,17 +19,18 @@ public sealed class AutopilotExplanationTests
 
         bench.Run(Duration.Seconds(2));
         ServerExplanation late = OutlookOf(bench, "s3");
-        Assert.Equal((false, "last contact 1s over 200ms"), (late.Health.Healthy, late.HealthReason));
-        Assert.Equal("to be promoted once it is healthy", late.Outlook);
+        Assert.Equal(
+            (false, "last contact 1s ago, more than LastContactThreshold 200ms"), (late.Health.Healthy, late.HealthReason));
+        Assert.Equal("will be promoted once it is healthy", late.Outlook);
 
         // It is healthy from 28 s on.
         bench["s3"].Stats = null;
         bench.Run(Duration.Milliseconds(5_500));
-        Assert.Equal("to be promoted: healthy for 4s of 10s", OutlookOf(bench, "s3").Outlook);
+        Assert.Equal("will be promoted: healthy for 4s of the required 10s", OutlookOf(bench, "s3").Outlook);
 
         bench.Run(Duration.Milliseconds(7_000));
         AutopilotExplanation last = Explain(bench);
-        Assert.Equal("is to promote s3 in the next round: healthy for 11.5s", last.Servers[2].Outlook);
+        Assert.Equal("will promote s3 in the next round: healthy for 11.5s", last.Servers[2].Outlook);
         Assert.Equal(began, last.FirstStateTime);
         Assert.Equal(bench.Wall, last.Time);
         Assert.Equal(bench.Wall + Duration.Milliseconds(-1_500), last.StateTime);
@@ -49,24 +50,24 @@ public sealed class AutopilotExplanationTests
         DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3")).Started();
         bench.Run(Duration.Seconds(2));
         ServerExplanation dead = OutlookOf(bench, "s3");
-        Assert.Equal("not alive: membership has it as failed", dead.HealthReason);
-        Assert.Equal("is to remove failed server s3 in the next round: membership has it as failed", dead.Outlook);
+        Assert.Equal("not alive: its member status is failed", dead.HealthReason);
+        Assert.Equal("will remove failed server s3 in the next round: its member status is failed", dead.Outlook);
 
         bench.Config = bench.Config! with { MinQuorum = 3 };
         Assert.Equal(
             "kept s3: removing it would leave 2 voters, fewer than MinQuorum 3", OutlookOf(bench, "s3").Outlook);
 
         bench.Config = bench.Config with { MinQuorum = 0, CleanupDeadServers = false };
-        Assert.Equal("kept s3: the clean-up of dead servers is off", OutlookOf(bench, "s3").Outlook);
+        Assert.Equal("kept s3: dead server cleanup is off", OutlookOf(bench, "s3").Outlook);
 
         bench.Config = bench.Config with { CleanupDeadServers = true };
         bench.Promoter.Fixed = new() { Spared = { new("s3") } };
-        Assert.Equal("kept s3: the policy spares it", OutlookOf(bench, "s3").Outlook);
+        Assert.Equal("kept s3: the policy does not allow its removal", OutlookOf(bench, "s3").Outlook);
 
         DriverBench worse = new DriverBench(new("s1"), new("s2"), Failed("s3"), Failed("s4"), Failed("s5")).Started();
         worse.Run(Duration.Seconds(2));
         Assert.Equal(
-            "does not remove failed server s3: only 2 of the 4 voters left would be alive, no majority",
+            "will not remove failed server s3: only 2 of the 4 remaining voters would be alive, which is not a majority",
             OutlookOf(worse, "s3").Outlook);
         Assert.Equal("kept s5: one round removes at most 2 of 5 voters", OutlookOf(worse, "s5").Outlook);
     }
@@ -82,18 +83,20 @@ public sealed class AutopilotExplanationTests
         bench.Promoter.Fixed = new() { Changes = new([], [new("s1"), new("s3")], default) };
         Assert.Equal(
             [
-                "does not demote s1: it leads, and leadership moves first",
+                "will not demote s1: it is the leader, and leadership must be transferred first",
                 "nothing to do",
-                "is to demote s3 in the next round: unhealthy, and with an odd number of voters one goes before another comes",
+                "will demote s3 in the next round: it is unhealthy, and with an odd number of voters a demotion "
+                + "comes before a promotion",
                 "nothing to do",
             ],
             Explain(bench).Servers.Select(server => server.Outlook));
 
         bench.Promoter.Fixed = new() { Changes = new([], [], new("s2")) };
         Assert.Equal(
-            "is to move leadership to s2 in the next round: the policy wants it to lead", OutlookOf(bench, "s2").Outlook);
+            "will transfer leadership to s2 in the next round: the policy chose it as the leader",
+            OutlookOf(bench, "s2").Outlook);
         bench.Promoter.Fixed = new() { Changes = new([], [], new("s9")) };
-        Assert.Equal("cannot move leadership to s9: it is not in the Raft configuration", Explain(bench).Problem);
+        Assert.Equal("cannot transfer leadership to s9: it is not in the Raft configuration", Explain(bench).Problem);
     }
 
     // Goal: if the last server of a zone is kept, its outlook says so, and one event reports it.
@@ -110,11 +113,11 @@ public sealed class AutopilotExplanationTests
         }
 
         bench.Started().Run(Duration.Seconds(2));
-        const string Line = "kept s3: it is the last of zone c, which is to stay known";
-        Assert.StartsWith("is to demote s3 in the next round: ", OutlookOf(bench, "s3").Outlook, StringComparison.Ordinal);
+        const string Line = "kept s3: it is the last server of zone c, and removing it would drop the zone";
+        Assert.StartsWith("will demote s3 in the next round: ", OutlookOf(bench, "s3").Outlook, StringComparison.Ordinal);
         Assert.EndsWith($"; {Line}", OutlookOf(bench, "s3").Outlook, StringComparison.Ordinal);
         Assert.Equal(
-            "is to remove failed server s4 in the next round: membership has it as failed", OutlookOf(bench, "s4").Outlook);
+            "will remove failed server s4 in the next round: its member status is failed", OutlookOf(bench, "s4").Outlook);
 
         bench.Run(Duration.Seconds(58));
         Assert.Single(bench.Events, Line);
@@ -136,8 +139,8 @@ public sealed class AutopilotExplanationTests
         bench.Run(Duration.Seconds(100));
         Assert.Equal(
             [
-                "goes by the build version 1.0.0 of s2: its ap_version \"v2\" is not X, X.Y or X.Y.Z",
-                "goes by the build version 1.0.0 of s3: it has no ap_version",
+                "using the build version 1.0.0 of s2: its ap_version \"v2\" is not X, X.Y or X.Y.Z",
+                "using the build version 1.0.0 of s3: it has no ap_version",
             ],
             bench.Events.Where(text => text.Contains("version", StringComparison.Ordinal)));
     }
@@ -158,7 +161,7 @@ public sealed class AutopilotExplanationTests
 
         Assert.InRange(bench.Promoter.Questions - before, 1, 6);
         string[] outlooks = [.. why.Servers.Select(server => server.Outlook)];
-        Assert.Equal(100, outlooks.Count(text => text.StartsWith("is to remove", StringComparison.Ordinal)));
+        Assert.Equal(100, outlooks.Count(text => text.StartsWith("will remove", StringComparison.Ordinal)));
         Assert.Equal(59, outlooks.Count(text => text.EndsWith("fewer than MinQuorum 300", StringComparison.Ordinal)));
     }
 
@@ -177,7 +180,7 @@ public sealed class AutopilotExplanationTests
     public void What_stops_everything_is_told()
     {
         DriverBench bench = new(new("s1"), NonVoter("s2"));
-        Assert.Equal("autopilot does not run yet on this leader", Explain(bench).Problem);
+        Assert.Equal("autopilot is not running on this leader yet", Explain(bench).Problem);
         Assert.Empty(Explain(bench).Servers);
 
         bench.Started();

@@ -143,7 +143,7 @@ public sealed class AutopilotPromoterTests
         Assert.Empty(model.Done);
         Assert.Equal(UpgradeStatus.AwaitNewVoters, model.State.Upgrade!.Status);
         Assert.Contains(
-            "did not promote n1: it runs 1.1.0, and there are 2 of 3 servers that it takes to replace those of other versions",
+            "did not promote n1: it runs 1.1.0, and only 2 of the 3 servers needed to replace the other versions are ready",
             model.Refused);
 
         model.Add("n3 nonvoter 1.1.0");
@@ -185,7 +185,7 @@ public sealed class AutopilotPromoterTests
         model.Config = model.Config with { ServerStabilizationTime = Duration.Seconds(30) };
         model.Add("n3 nonvoter zone=c 1.1.0");
         Assert.Equal(["transfer to n1", "promote n3", "demote s1"], model.Settle().Done);
-        Assert.Contains("did not demote s1: n3 is to vote first, when it is stable", model.Refused);
+        Assert.Contains("did not demote s1: n3 must become stable and be promoted first", model.Refused);
         Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
@@ -200,7 +200,7 @@ public sealed class AutopilotPromoterTests
         model.Add("s5 voter zone=a");
         model.Add("s6 nonvoter");
         Assert.Equal(["promote s6", "demote s5"], model.Settle().Done);
-        Assert.Contains("did not demote s5: s6 is to vote first, when it is stable", model.Refused);
+        Assert.Contains("did not demote s5: s6 must become stable and be promoted first", model.Refused);
         Assert.All(model.Tolerances, tolerance => Assert.Equal(2, tolerance));
     }
 
@@ -213,7 +213,7 @@ public sealed class AutopilotPromoterTests
         model.Config = model.Config with { ServerStabilizationTime = Duration.Seconds(30) };
         model.Add("s5 nonvoter zone=a");
         Assert.Equal(["promote s5", "demote r3"], model.Settle().Done);
-        Assert.Contains("did not demote r3: s5 is to vote first, when it is stable", model.Refused);
+        Assert.Contains("did not demote r3: s5 must become stable and be promoted first", model.Refused);
         Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
@@ -277,7 +277,7 @@ public sealed class AutopilotPromoterTests
         model.Kill("c2");
         model.Done.Clear();
         Assert.Equal(["demote c2", "promote a2"], model.Settle(prunes: true).Done);
-        Assert.Contains("kept c2: it is the last of zone c, which is to stay known", model.Refused);
+        Assert.Contains("kept c2: it is the last server of zone c, and removing it would drop the zone", model.Refused);
         model.Done.Clear();
         model.Config = model.Config with { ServerStabilizationTime = Duration.Seconds(15) };
         model.Add("c3 nonvoter zone=c");
@@ -333,8 +333,8 @@ public sealed class AutopilotPromoterTests
         PolicyModel model = PolicyModel.Of(
             "s1 leader; s2 voter; s3 voter; n1 voter 1.1.0; n2 voter 1.1.0 dead; n3 voter 1.1.0 dead").Settle();
         Assert.Equal(
-            ["did not demote s2: of the voters that run 1.1.0 no majority is healthy",
-                "did not demote s3: of the voters that run 1.1.0 no majority is healthy"],
+            ["did not demote s2: the voters that run 1.1.0 have no healthy majority",
+                "did not demote s3: the voters that run 1.1.0 have no healthy majority"],
             model.Refused);
     }
 
@@ -368,7 +368,7 @@ public sealed class AutopilotPromoterTests
             + "n3 nonvoter 2.0.0 zone=b");
         Assert.Empty(model.Settle().Done);
         Assert.Contains(
-            "did not promote n1: it runs 2.0.0, and zone c has no server of it to replace s3", model.Refused);
+            "did not promote n1: it runs 2.0.0, and zone c has no server of that version to replace s3", model.Refused);
         model.Add("n4 nonvoter 2.0.0 zone=c");
         model.Settle();
         Assert.Equal(["n1", "n2", "n4"], model.Voters);

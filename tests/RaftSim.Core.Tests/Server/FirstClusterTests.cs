@@ -42,7 +42,7 @@ public sealed class FirstClusterTests
         _first.Heard(_b, Says(_a, _b));
         _first.Heard(_c, Says(_a, _b, _c));
         Assert.Null(_first.TryForm(out string why));
-        Assert.Contains("has not met everybody", why, StringComparison.Ordinal);
+        Assert.Contains("has not reached all peers", why, StringComparison.Ordinal);
     }
 
     // Goal: servers of different regions do not form a cluster, because they could not join one later either.
@@ -52,7 +52,7 @@ public sealed class FirstClusterTests
         _first.Heard(_b, Says(_a, _b, _c) with { Region = "eu" });
         _first.Heard(_c, Says(_a, _b, _c));
         Assert.Null(_first.TryForm(out string why));
-        Assert.Contains("is of region eu, not global", why, StringComparison.Ordinal);
+        Assert.Contains("is in region eu, not global", why, StringComparison.Ordinal);
     }
 
     // Goal: a server that lost its disk does not form a second cluster beside the first one.
@@ -93,7 +93,7 @@ public sealed class FirstClusterTests
         _first.Heard(_b, Says(_a, _b, _c) with { PeerListHash = 1 });
         _first.Heard(_c, Says(_a, _b, _c));
         Assert.Null(_first.TryForm(out string why));
-        Assert.Contains("other servers", why, StringComparison.Ordinal);
+        Assert.Contains("a different list of peers", why, StringComparison.Ordinal);
     }
 
     // Goal: all servers agree which one forms the cluster, and know which ones they have not met yet. So they need not

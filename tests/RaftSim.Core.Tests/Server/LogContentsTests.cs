@@ -52,7 +52,7 @@ public sealed class LogContentsTests
         (LogIndex index, string rule) = Of(first, command).Problem!.Value;
         Assert.Equal(new LogIndex(2), index);
         Assert.Equal(
-            "a command in the log cannot be read: format version 9 is newer than 1, the newest known here", rule);
+            "a command in the log cannot be read: format version 9 is newer than 1, the newest supported version", rule);
 
         rule = Of(first, new LogEntry(new(2), new(2), EntryKind.Configuration, later)).Problem!.Value.Rule;
         Assert.StartsWith("a configuration in the log cannot be read: ", rule, StringComparison.Ordinal);

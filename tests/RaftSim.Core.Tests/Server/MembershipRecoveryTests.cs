@@ -115,10 +115,10 @@ public sealed class MembershipRecoveryTests
 
     // Goal: an invalid list is refused with the rule that it breaks.
     [Theory]
-    [InlineData("1 4", "10.0.0.4:1 is not in the latest configuration in its log, at index 1; there are "
-        + "10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
+    [InlineData("1 4",
+        "10.0.0.4:1 is not in the latest configuration in its log, at index 1; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
     [InlineData("2", "must include 10.0.0.1:1, the server that this folder belongs to")]
-    [InlineData("3 2 1", "these are the voters of the latest configuration in its log, at index 1, already: "
+    [InlineData("3 2 1", "these are already the voters of the latest configuration in its log, at index 1: "
         + "there is nothing to recover")]
     public void A_wrong_list_is_refused(string listed, string rule)
     {
@@ -137,13 +137,13 @@ public sealed class MembershipRecoveryTests
 
         MemoryDisk removed = Folder(2, Entry(1, 1, Configured(1), Configured(2)), Entry(2, 1, Configured(2)));
         Assert.Null(Plan(removed, out problem, 2));
-        Assert.Equal("server s1 is not in the latest configuration in its log, at index 2: it was removed, so go to "
-            + "one that is", problem);
+        Assert.Equal("server s1 is not in the latest configuration in its log, at index 2: it was removed; recover from a "
+            + "server that is listed there", problem);
 
         ConfiguredServer wiped = Configured(1) with { Disk = new(5, 5) };
         Assert.Null(Plan(Folder(2, Entry(1, 1, wiped, Configured(2))), out problem, 1));
-        Assert.Equal($"the latest configuration in its log, at index 1, knows server s1 with the disk {wiped.Disk}, "
-            + $"but this is disk {StoredLogs.D1}", problem);
+        Assert.Equal($"the latest configuration in its log, at index 1, lists server s1 with disk {wiped.Disk}, but "
+            + $"this is disk {StoredLogs.D1}", problem);
 
         MemoryDisk falling = Folder(2, Entry(1, 2, Configured(1), Configured(2)), Noop(2, 1));
         Assert.Throws<ArgumentException>(() => Plan(falling, out _, 1));

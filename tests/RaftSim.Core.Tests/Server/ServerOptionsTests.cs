@@ -44,7 +44,7 @@ public sealed class ServerOptionsTests
         ServerAddress other = new("10.0.0.2:4647");
         (_good with { Join = [_address, other] }).Validate();
         (_good with { WaitToJoin = true }).Validate();
-        AssertRefused(_good with { Join = [_address] }, "Join \"10.0.0.1:4647\"", "must name another server than this one");
+        AssertRefused(_good with { Join = [_address] }, "Join \"10.0.0.1:4647\"", "must name a server other than this one");
         AssertRefused(_good with { Join = [default] }, "Join \"\"", "must not be empty");
         ServerOptions listed = _good with { Peers = [.. _good.Peers, new("s2", other)] };
         AssertRefused(listed with { Join = [other] }, "Join \"10.0.0.2:4647\"", "must not be given together with Peers");

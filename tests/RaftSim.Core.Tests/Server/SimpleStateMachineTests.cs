@@ -53,13 +53,13 @@ public sealed class SimpleStateMachineTests
 
         InvariantException failure = Assert.Throws<InvariantException>(() => runner.Apply(Step(RestoreVerb.Verify, default)));
 
-        Assert.Contains("Words cannot load the state that it has saved itself: bad", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("Words cannot load its own saved state: bad", failure.Message, StringComparison.Ordinal);
     }
 
     // Goal: without its own Query, a state machine says that it answers none.
     [Fact]
     public void Queries_are_optional() => Assert.Equal(
-        "the state machine did not answer: Words answers no queries",
+        "the state machine did not answer: Words does not support queries",
         new StateMachineRunner(new SessionMachine(new Words(""))).Query(default).Error);
 
     private static ISnapshotSink SinkWith(IStateMachine machine, ISnapshotSource source)

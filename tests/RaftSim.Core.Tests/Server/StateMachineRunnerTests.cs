@@ -118,7 +118,7 @@ public sealed class StateMachineRunnerTests
         _machine.TakesSnapshots = false;
 
         Assert.Equal(
-            new SnapshotOpResult(SnapshotOpKind.Capture, -1, "ByteMachine takes no snapshots"),
+            new SnapshotOpResult(SnapshotOpKind.Capture, -1, "ByteMachine does not support snapshots"),
             _runner.CarryOut(new SnapshotOp(1, SnapshotOpKind.Capture)));
     }
 
@@ -306,7 +306,7 @@ public sealed class StateMachineRunnerTests
             if (written.Count == 0)
             {
                 // Not even the end of the sessions was written.
-                Assert.Contains("holds all of its sessions", _runner.CarryOut(commit)!.Error, StringComparison.Ordinal);
+                Assert.Contains("must contain all of its sessions", _runner.CarryOut(commit)!.Error, StringComparison.Ordinal);
                 return;
             }
 

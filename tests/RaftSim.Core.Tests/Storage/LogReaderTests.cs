@@ -81,7 +81,7 @@ public sealed class LogReaderTests
         Assert.Null(reading.Damage);
         Assert.Equal(10, reading.State.Entries.Count);
         Assert.Equal(
-            (last.End, 16L, "the checksum of the frame's head does not match"),
+            (last.End, 16L, "the checksum of the frame header does not match"),
             (reading.Segments[^1].End, reading.Segments[^1].Rest, reading.Segments[^1].RestRule));
         Assert.Equal(StoredLogs.Render(StoredLogs.Start(disk).State!), StoredLogs.Render(reading.State));
     }
@@ -108,7 +108,7 @@ public sealed class LogReaderTests
 
         LogReading reading = StoredLogs.Read(disk);
         Assert.Equal(
-            $"{Second}, offset 0: the log begins behind index 6, but there is no snapshot", reading.Damage.ToString());
+            $"{Second}, offset 0: the log begins after index 6, but there is no snapshot", reading.Damage.ToString());
         Assert.Equal(new LogPosition(new(6), new(2)), StoredLogs.Start(disk).State!.LogStart);
     }
 
@@ -119,12 +119,12 @@ public sealed class LogReaderTests
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Truncate, new(Second), Length: 100));
         Assert.Equal(
-            $"{Second}, offset 0: the file ends inside its head of 1024 bytes", StoredLogs.Read(disk).Damage.ToString());
+            $"{Second}, offset 0: the file ends inside its header of 1024 bytes", StoredLogs.Read(disk).Damage.ToString());
 
         disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Write, new(First), Offset: 8, Data: new byte[] { 9 }));
         Assert.Equal(
-            $"{First}, offset 0: format version 9 is not known (this program knows 2)",
+            $"{First}, offset 0: format version 9 is not supported (this program supports 2)",
             StoredLogs.Read(disk).Damage.ToString());
     }
 

@@ -154,10 +154,10 @@ public sealed class SnapshotFaultTests
     {
         string head = $"{FileOf5}, offset 0: ";
         Assert.Equal(
-            $"{head}the snapshot is of server s1, disk {StoredLogs.D1}; the log of s2, disk {StoredLogs.D1}",
+            $"{head}the snapshot belongs to server s1, disk {StoredLogs.D1}, but the log to server s2, disk {StoredLogs.D1}",
             SnapshotRig.Refusal(Stored(), new("s2")));
         Assert.Equal(
-            $"{head}the snapshot is of server s1, disk {StoredLogs.D1}; the log of s1, disk {new DiskId(3, 4)}",
+            $"{head}the snapshot belongs to server s1, disk {StoredLogs.D1}, but the log to server s1, disk {new DiskId(3, 4)}",
             SnapshotRig.Refusal(Stored(), identity: new(3, 4)));
 
         MemoryDisk renamed = Stored();
@@ -175,17 +175,17 @@ public sealed class SnapshotFaultTests
         MemoryDisk version = Stored();
         StoredLogs.Do(version, new(1, DiskOpKind.Write, new(FileOf5), Offset: 8, Data: new byte[] { 9 }));
         Assert.Equal(
-            $"{head}format version 9 is not known (this program knows 2)", SnapshotRig.Refusal(version));
+            $"{head}format version 9 is not supported (this program supports 2)", SnapshotRig.Refusal(version));
 
         MemoryDisk kind = Stored();
         StoredLogs.Flip(kind, FileOf5, 3, 1);
-        Assert.Equal($"{head}this is not the head of a snapshot", SnapshotRig.Refusal(kind));
+        Assert.Equal($"{head}this is not the header of a snapshot", SnapshotRig.Refusal(kind));
 
         foreach (int length in (int[])[0, 8, 511])
         {
             MemoryDisk cut = Stored();
             StoredLogs.Do(cut, new(1, DiskOpKind.Truncate, new(FileOf5), Length: length));
-            Assert.Equal($"{head}the file ends inside its head of 512 bytes", SnapshotRig.Refusal(cut));
+            Assert.Equal($"{head}the file ends inside its header of 512 bytes", SnapshotRig.Refusal(cut));
         }
     }
 

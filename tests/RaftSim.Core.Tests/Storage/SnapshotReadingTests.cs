@@ -38,7 +38,7 @@ public sealed class SnapshotReadingTests
         StoredLogs.Do(disk, new(1, DiskOpKind.Delete, new(First)));
 
         Assert.Equal(
-            $"{Second}, offset 0: the log begins behind index 6, but the snapshot ends at index 5",
+            $"{Second}, offset 0: the log begins after index 6, but the snapshot ends at index 5",
             StoredLogs.Read(disk).Damage.ToString());
     }
 

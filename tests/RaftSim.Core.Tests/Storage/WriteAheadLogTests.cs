@@ -49,7 +49,7 @@ public sealed class WriteAheadLogTests
         Assert.Equal(new ServerId("mine"), Opened(asked).Id);
 
         Assert.Equal(
-            "log-0000000000000001.seg, offset 0: this folder belongs to server mine, not to other as asked for",
+            "log-0000000000000001.seg, offset 0: this folder belongs to server mine, not to the requested server other",
             Refusal(asked with { RequestedId = new("other") }));
     }
 
@@ -105,7 +105,7 @@ public sealed class WriteAheadLogTests
         log.Flush();
         Run(log);
 
-        Assert.Equal("log-0000000000000001.seg, offset 1024: entry 2 is of the unknown kind 9", Refusal(Options));
+        Assert.Equal("log-0000000000000001.seg, offset 1024: entry 2 has the unknown kind 9", Refusal(Options));
     }
 
     private static WriteAheadLogOptions Options => new() { NewId = S1, NewDisk = D1 };

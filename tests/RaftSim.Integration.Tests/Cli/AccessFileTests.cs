@@ -48,7 +48,7 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("""{"Token":[]}""", "'Token'")]
     [InlineData("""{"Tokens":[{"Type":"managment"}]}""", "Type \"managment\": must be client or management")]
     [InlineData("""{"Tokens":[{"Secret":"sixteen-letters!","Type":"Management"},{}]}""", "token 2: ")]
-    [InlineData("""{"Tokens":[{"Name": first, "Secret":"never-to-be-shown"}]}""", "A text must be in quotes. Line 1")]
+    [InlineData("""{"Tokens":[{"Name": first, "Secret":"never-to-be-shown"}]}""", "A string must be in quotes. Line 1")]
     [InlineData(null, "Could not find file")]
     public async Task A_wrong_file_is_named(string? text, string rule)
     {

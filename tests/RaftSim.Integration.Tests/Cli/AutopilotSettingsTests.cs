@@ -127,7 +127,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         Assert.Equal("-1s", settings["LastContactThreshold"]!.GetValue<string>());
         Assert.False(settings["CleanupDeadServers"]!.GetValue<bool>());
         Assert.True(settings["EnableRedundancyZones"]!.GetValue<bool>());
-        const string Rule = "0 counts as not set; only the API sets it to that";
+        const string Rule = "0 means not set; only the API can set it to 0";
         Assert.Equal(
             [
                 $"warning: --min-quorum \"0\": {Rule}",

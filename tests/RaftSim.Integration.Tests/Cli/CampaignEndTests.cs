@@ -22,7 +22,9 @@ public sealed class CampaignEndTests
         StatesReached allButOne = StatesReached.All.ToArray().Where(state => state != SimState.SplitVote)
             .Aggregate(default(StatesReached), (reached, state) => reached.With(state));
         Assert.Equal((0, ""), Conclude(_usual, 2_000, every));
-        Assert.Equal((1, "FAILED: never reached in any of these worlds: split-vote\n"), Conclude(_usual, 2_000, allButOne));
+        Assert.Equal(
+            (1, "FAILED: states that were never reached in any of these worlds: split-vote\n"),
+            Conclude(_usual, 2_000, allButOne));
         Assert.Equal((0, ""), Conclude(_usual, 1_999, allButOne));
         Assert.Equal((0, ""), Conclude(_usual with { Servers = 3 }, 2_000, allButOne));
         Assert.Equal((0, ""), Conclude(_usual with { Faults = FaultPlan.None }, 2_000, default));
@@ -37,7 +39,7 @@ public sealed class CampaignEndTests
         world.Crash(0);
         Assert.Equal((0, ""), Conclude(request, Of(299, world.Result)));
         Assert.Equal(
-            (1, "FAILED: never struck in any of these worlds: bridge\n"), Conclude(request, Of(300, world.Result)));
+            (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"), Conclude(request, Of(300, world.Result)));
     }
 
     // Goal: with a chosen size or number of zones, some kinds of <c>all</c> cannot strike, so none of them has to. Kinds that
@@ -50,7 +52,7 @@ public sealed class CampaignEndTests
         Assert.Equal((0, ""), Conclude(_usual with { Zones = 0 }, campaign));
         Assert.Equal((0, ""), Conclude(_usual with { Servers = 1 }, campaign));
         Assert.Equal(
-            (1, "FAILED: never struck in any of these worlds: bridge\n"),
+            (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"),
             Conclude(_usual with { Servers = 1, Faults = FaultPlan.Of(FaultKind.Bridge) }, campaign));
     }
 
@@ -74,7 +76,7 @@ public sealed class CampaignEndTests
         Assert.Equal((0, ""), Conclude(request, campaign));
         campaign.Times.Commands.Add(Duration.Seconds(3));
         Assert.Equal(
-            (1, "FAILED: commands max <= 2s was asked for, but it was 3s\n"), Conclude(request, campaign));
+            (1, "FAILED: commands max <= 2s is required, but the result was 3s\n"), Conclude(request, campaign));
     }
 
     // Goal: the number of worlds that were not required to recover is reported, because they prove less than the others.
@@ -92,7 +94,7 @@ public sealed class CampaignEndTests
 
         CampaignEnd.TellLost(campaign, told);
         Assert.Equal(
-            "3 of 200 worlds lost more disks than a cluster can do without, and were not asked to recover\n", told.ToString());
+            "3 of 200 worlds lost more disks than a cluster can tolerate, so their recovery was not checked\n", told.ToString());
     }
 
     private static SimCampaign Of(int worlds, SimulationResult each)

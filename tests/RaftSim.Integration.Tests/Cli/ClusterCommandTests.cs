@@ -66,7 +66,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
         string line = await InProcess.FailAsync(_folder.Path, null, ["cluster", "--servers", "5"]);
         Assert.Matches(
-            "^error: --servers \"5\": the folder .* holds a cluster of 3; give that number, or another --data-dir$",
+            "^error: --servers \"5\": the folder .* contains a cluster of 3; use that number, or another --data-dir$",
             line);
     }
 
@@ -159,7 +159,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             Assert.Equal(0, await again.InterruptAsync());
         }
 
-        Assert.Contains("holds a cluster of 2; give that number", await InProcess.FailAsync(
+        Assert.Contains("contains a cluster of 2; use that number", await InProcess.FailAsync(
             _folder.Path, null, "cluster", "--servers", "3"), StringComparison.Ordinal);
     }
 

@@ -28,7 +28,7 @@ public sealed partial class ClusterKeysTests : IDisposable
         await ShowsAsync("stopped", "s start");
         screen.Press("k");
         await screen.WaitForAsync(text => text.Contains(
-            $"\nThe key k does nothing now: {server} is stopped.\n{server}: s start  |", StringComparison.Ordinal));
+            $"\nThe key k has no effect now: {server} is stopped.\n{server}: s start  |", StringComparison.Ordinal));
         screen.Press("s");
         await ShowsAsync("voter", "k kill  p pause  c cut off  l lead");
         screen.Press("P");
@@ -48,8 +48,8 @@ public sealed partial class ClusterKeysTests : IDisposable
         Assert.DoesNotContain(end, line => line.Contains("| 1-3 select", StringComparison.Ordinal) || Status().IsMatch(line));
         foreach (string done in new[]
         {
-            "was killed", "was started again", "was paused", "was resumed", "was cut off from the others", "was reconnected",
-            "was asked to lead",
+            "was killed", "was restarted", "was paused", "was resumed", "was cut off from the others", "was reconnected",
+            "was asked to become the leader",
         })
         {
             Assert.Single(end, line => line.EndsWith($"  {server}  {done}", StringComparison.Ordinal));

@@ -72,7 +72,7 @@ public sealed class CommandLineTests : IDisposable
         "error: --redundancy-zones \"a,,c\": \"\" must not be empty")]
     [InlineData(
         "cluster --ephemeral --base-port 0 --servers 3 --redundancy-zones a,b,c,d",
-        "error: --redundancy-zones \"a,b,c,d\": must not list more than there are servers, which is 3")]
+        "error: --redundancy-zones \"a,b,c,d\": must not list more values than there are servers (3)")]
     [InlineData(
         "cluster --ephemeral --base-port 0 --upgrade-versions 1.0,v2",
         "error: --upgrade-versions \"1.0,v2\": \"v2\" must be X, X.Y or X.Y.Z, such as 1.4.0")]
@@ -95,8 +95,7 @@ public sealed class CommandLineTests : IDisposable
         "error: --rpc \"1.2.3.4\": must be an IP address and port such as 127.0.0.1:4646")]
     [InlineData(
         "server --ephemeral --http 127.0.0.1:0 --name a --rpc 0.0.0.0:4647",
-        "error: --rpc \"0.0.0.0:4647\": is no address that others can reach: say in --peers or --advertise "
-        + "at which one this server is reached")]
+        "error: --rpc \"0.0.0.0:4647\": is not an address that other servers can reach: specify one in --peers or --advertise")]
     public async Task What_is_wrong_is_told_in_one_line(string command, string line)
     {
         Assert.Equal(line, await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
@@ -162,7 +161,8 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: a misspelt key is an error, because its setting would otherwise be ignored silently.
     [Theory]
-    [InlineData("""{ "RaftSim": { "ElectonTimeout": "1s" } }""", "error: appsettings.json: RaftSim:ElectonTimeout is no setting")]
+    [InlineData("""{ "RaftSim": { "ElectonTimeout": "1s" } }""",
+        "error: appsettings.json: RaftSim:ElectonTimeout is not a setting")]
     [InlineData(
         """{ "RaftSim": { "Region": { "a": "b" } } }""",
         "error: appsettings.json: RaftSim:Region: must be a single value")]
@@ -191,7 +191,7 @@ public sealed class CommandLineTests : IDisposable
         await using InProcess run = InProcess.StartWith(_folder.Path, environment, "cluster", "--ephemeral", "--servers", "x");
 
         Assert.Equal(1, await run.Exit.WaitAsync(Quick.SafetyNet));
-        Assert.StartsWith("warning: the environment variable RAFTSIM_ELECTON_TIMEOUT is no setting and is ignored\n",
+        Assert.StartsWith("warning: the environment variable RAFTSIM_ELECTON_TIMEOUT is not a setting and is ignored\n",
             run.Error.Text, StringComparison.Ordinal);
     }
 
@@ -205,7 +205,8 @@ public sealed class CommandLineTests : IDisposable
         string line = await InProcess.FailAsync(_folder.Path, null,
             "server", "--name", "s1", "--ephemeral", "--http", $"{other.LocalEndpoint}", "--rpc", "127.0.0.1:0");
 
-        Assert.Equal($"error: HTTP address {other.LocalEndpoint} of s1: is in use; give another one, or stop who uses it", line);
+        Assert.Equal($"error: HTTP address {other.LocalEndpoint} of s1: is in use; choose another address, or stop "
+            + "the process that uses it", line);
     }
 
     // Goal: the same holds for the Raft port.

@@ -46,10 +46,10 @@ public sealed class EngineTests : IDisposable
     // Goal: if an engine lacks a feature, the program ends at its start with one line that names the setting and the engine.
     [Theory]
     [InlineData("--engine raft", "--engine \"raft\": must be builtin or dotnext")]
-    [InlineData("--engine dotnext --enable-redundancy-zones", "the engine dotnext has no redundancy zones")]
-    [InlineData("--engine dotnext --read-lease", "the engine dotnext has no read leases")]
-    [InlineData("--engine dotnext --redundancy-zones a,b", "the engine dotnext has no redundancy zones")]
-    [InlineData("--engine dotnext --non-voting-servers 1", "the engine dotnext has no read replicas")]
+    [InlineData("--engine dotnext --enable-redundancy-zones", "the engine dotnext does not support redundancy zones")]
+    [InlineData("--engine dotnext --read-lease", "the engine dotnext does not support read leases")]
+    [InlineData("--engine dotnext --redundancy-zones a,b", "the engine dotnext does not support redundancy zones")]
+    [InlineData("--engine dotnext --non-voting-servers 1", "the engine dotnext does not support read replicas")]
     public async Task What_an_engine_lacks_is_rejected(string options, string reason)
     {
         string line = await InProcess.FailAsync(

@@ -18,7 +18,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData(
         "failure-tolerance", "{\"voters\":5,\"healthy_voters\":1.5}",
         "healthy_voters 1.5: must be a whole number from 0 to 2147483647")]
-    [InlineData("is-healthy", "{\"node_status\":1}", "node_status 1: must be text")]
+    [InlineData("is-healthy", "{\"node_status\":1}", "node_status 1: must be a string")]
     [InlineData("is-healthy", "{\"node_status\":\"Alive\"}",
         "node_status \"Alive\": must be unknown, alive, failed, left or none")]
     [InlineData("policy", "{\"Servers\":{\"a\":{\"NodeStatus\":\"ok\"}}}",
@@ -37,7 +37,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("voter-order", "{\"servers\":{\"a\":{}}}", "servers {\"a\":{}}: must be an array")]
     [InlineData("stable-promoter", "{\"servers\":[]}", "servers []: must be an object")]
     [InlineData("reconcile", "{\"changes\":{\"Promotions\":[\"\"]}}",
-        "changes.Promotions[0] \"\": must be the id of a server, not empty")]
+        "changes.Promotions[0] \"\": must be a non-empty server id")]
     [InlineData(
         "reconcile", "{\"state\":{\"Servers\":{\"a\":{\"Server\":{\"ID\":\"b\"}}}}}",
         "state.Servers.a.Server.ID \"b\": must be the id that it is listed under")]
@@ -60,7 +60,7 @@ public sealed class EvaluateCommandTests : IDisposable
 
     // Goal: if the table is missing or unknown, the error lists all tables.
     [Theory]
-    [InlineData("autopilot evaluate", "error: --table: must be given; there are ")]
+    [InlineData("autopilot evaluate", "error: --table: must be given; the tables are ")]
     [InlineData("autopilot evaluate --table prune", "error: --table \"prune\": must be one of ")]
     public async Task Without_a_table_the_tables_are_listed(string command, string beginning)
     {
@@ -227,7 +227,7 @@ public sealed class EvaluateCommandTests : IDisposable
         (string output, string error) = await AskAsync(0, "reconcile", "{\"state\":null}");
 
         Assert.Equal("{\"calls\":[],\"error\":\"non-nil\"}\n", output);
-        Assert.Equal("note: line 1: cannot reconcile: there is no state with a leader in it yet\n", error);
+        Assert.Equal("note: line 1: cannot reconcile: the autopilot state has no leader yet\n", error);
     }
 
     // Goal: a call that fails according to the input ends the round with its error (raft-autopilot: any Raft error ends

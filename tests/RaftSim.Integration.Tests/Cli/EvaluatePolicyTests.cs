@@ -45,7 +45,7 @@ public sealed class EvaluatePolicyTests
             """[{"op":"DemoteVoter","id":"c1"},{"op":"AddVoter","id":"a2","address":"a2:1"}]""", answer["calls"]!.ToJsonString());
         Assert.Equal("[]", answer["removals"]!.ToJsonString());
         Assert.Equal(
-            """[{"id":"c1","text":"kept c1: it is the last of zone c, which is to stay known"}]""",
+            """[{"id":"c1","text":"kept c1: it is the last server of zone c, and removing it would drop the zone"}]""",
             answer["refusals"]!.ToJsonString());
     }
 
@@ -68,7 +68,7 @@ public sealed class EvaluatePolicyTests
         Assert.Contains(
             """{"id":"n1","text":"healthy for 0s"}""", answer["reasons"]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Contains(
-            "goes by the build version 1.0.0 of s1: it has no ap_version",
+            "using the build version 1.0.0 of s1: it has no ap_version",
             answer["refusals"]!.ToJsonString(),
             StringComparison.Ordinal);
     }
@@ -112,7 +112,7 @@ public sealed class EvaluatePolicyTests
         Assert.Equal(0, exit);
         Assert.Contains("\"promotions\":[\"n1\"]", output, StringComparison.Ordinal);
         Assert.Contains("\"calls\":[]", output, StringComparison.Ordinal);
-        Assert.Equal("note: line 1: cannot reconcile: there is no state with a leader in it yet\n", error);
+        Assert.Equal("note: line 1: cannot reconcile: the autopilot state has no leader yet\n", error);
     }
 
     private static int Number(JsonNode answer, string name) => answer[name]!.GetValue<int>();

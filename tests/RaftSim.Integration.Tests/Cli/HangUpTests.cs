@@ -43,14 +43,14 @@ public sealed partial class HangUpTests : IDisposable
         _authority.Write(tls, "*.global.nomad");
         await WriteTokenAsync(NewToken);
         await process.SignalAsync("HUP");
-        await process.Out.WaitForAsync("got SIGHUP: read the certificates again, read the access file again");
+        await process.Out.WaitForAsync("received SIGHUP: reloaded the certificates, reloaded the access file");
         await AskAsync(0, NewToken);
         Assert.Contains("403", await AskAsync(1, OldToken), StringComparison.Ordinal);
 
         await File.WriteAllTextAsync(tls.KeyFile, "");
         await File.WriteAllTextAsync(_authority.PathOf("acl.json"), """{"Tokens":[null]}""");
         await process.SignalAsync("HUP");
-        await process.Out.WaitForAsync("got SIGHUP: keeps the previous certificates, keeps the previous access file");
+        await process.Out.WaitForAsync("received SIGHUP: kept the previous certificates, kept the previous access file");
         await process.Error.WaitForAsync("must contain a private key");
         await process.Error.WaitForAsync("--acl-file acl.json: must not have null");
         await AskAsync(0, NewToken);
@@ -72,7 +72,7 @@ public sealed partial class HangUpTests : IDisposable
 
         await server.SignalAsync("HUP");
 
-        await server.Out.WaitForAsync("got SIGHUP: has no certificates and no access file to read again");
+        await server.Out.WaitForAsync("received SIGHUP: has no certificates and no access file to reload");
     }
 
     // Goal: a cluster in a terminal goes on after a SIGHUP from an operator, and stops cleanly when the terminal hangs up.
@@ -98,7 +98,7 @@ public sealed partial class HangUpTests : IDisposable
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Live page");
         await ChildServer.SignalAsync(id, "HUP");
-        await terminal.Out.WaitForAsync("got SIGHUP");
+        await terminal.Out.WaitForAsync("received SIGHUP");
 
         await terminal.KillAsync();
 

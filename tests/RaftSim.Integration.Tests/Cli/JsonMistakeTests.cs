@@ -9,8 +9,8 @@ public sealed class JsonMistakeTests
     [Theory]
     [InlineData(
         "{\"Tokens\":[\n{\"ExpirationTime\":\"2040-01-02 03:04\"}]}",
-        "$.Tokens[0].ExpirationTime has a value of the wrong kind or form; times are written as 2030-01-02T03:04:05Z. "
-            + "Line 2, column 37.")]
+        "$.Tokens[0].ExpirationTime has a value of the wrong type or format; times are written as "
+            + "2030-01-02T03:04:05Z. Line 2, column 37.")]
     [InlineData("```json\n{}", "'`' is an invalid start of a value. Line 1, column 1.")]
     public async Task A_mistake_in_the_access_file_has_its_place(string text, string cause)
     {

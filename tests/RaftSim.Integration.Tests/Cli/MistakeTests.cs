@@ -30,11 +30,11 @@ public sealed class MistakeTests : IDisposable
 
     // Goal: if no word is similar, the program suggests none and refers to the help instead.
     [Theory]
-    [InlineData("xyzzy", "\"xyzzy\": no such command or option; raftsim --help shows what there is")]
-    [InlineData("completion tcsh", "\"tcsh\": no such command or option; raftsim completion --help shows what there is")]
-    [InlineData("cluster --servers", "--servers: needs a value; raftsim cluster --help shows what there is")]
+    [InlineData("xyzzy", "\"xyzzy\": no such command or option; raftsim --help shows the usage")]
+    [InlineData("completion tcsh", "\"tcsh\": no such command or option; raftsim completion --help shows the usage")]
+    [InlineData("cluster --servers", "--servers: needs a value; raftsim cluster --help shows the usage")]
     [InlineData(
-        "operator autopilot get-config -t {{.}}", "\"-t\": templates are not supported; --json prints all that they could show")]
+        "operator autopilot get-config -t {{.}}", "\"-t\": templates are not supported; --json prints all the data")]
     public async Task Other_mistakes_are_answered_with_where_to_look(string command, string line)
     {
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));

@@ -13,8 +13,8 @@ public sealed class NoTemporaryFolderTests : IDisposable
     // Goal: save, inspect and restore work. A large state passes through the data folder and leaves nothing there; a server
     // without one refuses it with the cause.
     [Theory]
-    [InlineData(Engines.Builtin, "--data-dir=data", "the state is of Large, but this cluster runs")]
-    [InlineData(Engines.DotNext, "--data-dir=data", "the state is of Large, but this cluster runs")]
+    [InlineData(Engines.Builtin, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
+    [InlineData(Engines.DotNext, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
     [InlineData(Engines.Builtin, "--ephemeral", "more than 67108864 bytes need a temporary file; set TMPDIR to a folder.")]
     public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
     {
@@ -44,7 +44,7 @@ public sealed class NoTemporaryFolderTests : IDisposable
     {
         await using ChildServer server = Start(
             "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", "dotnext", "--ephemeral");
-        await server.Error.WaitForAsync("missing" + Path.DirectorySeparatorChar + ": give a data folder, or set TMPDIR.");
+        await server.Error.WaitForAsync("missing" + Path.DirectorySeparatorChar + ": specify a data folder, or set TMPDIR.");
         Assert.Equal(1, await server.EndAsync());
     }
 

@@ -32,12 +32,12 @@ public sealed class OperatorCommandTests : IDisposable
 
         Assert.Equal(
             """
-            Last state: 2s ago.
+            Last health check: 2s ago.
             Next round of actions: in 7s.
 
-            Server     State      Health     For    Why                                     What comes
-            s1.global  leader     healthy    1m30s  answers, in contact and up to date      nothing to do
-            c          non-voter  unhealthy  0s     not alive: membership has it as failed  kept c: [reason]
+            Server     State      Health     For    Why                                               Next
+            s1.global  leader     healthy    1m30s  alive, in contact with the leader and up to date  nothing to do
+            c          non-voter  unhealthy  0s     not alive: its member status is failed            kept c: [reason]
 
             1m30s ago  health   the cluster is healthy: failure tolerance 1
             4s ago     refusal  kept c: [reason]
@@ -56,7 +56,7 @@ public sealed class OperatorCommandTests : IDisposable
         };
         await using WebApplication api = await ServeAsync(cluster);
         (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. Explain, "--address", api.Urls.Single()]);
-        Assert.StartsWith("Last state: none yet.\nProblem: autopilot does not run.\n", output, StringComparison.Ordinal);
+        Assert.StartsWith("Last health check: none yet.\nProblem: autopilot does not run.\n", output, StringComparison.Ordinal);
         Assert.EndsWith("\nNo events.\n", output, StringComparison.Ordinal);
     }
 
@@ -138,7 +138,7 @@ public sealed class OperatorCommandTests : IDisposable
         other.MapGet("/v1/operator/autopilot/explain", () => answer);
         await other.StartAsync();
         Assert.StartsWith(
-            $"error: {other.Urls.Single()} gives another answer than servers of this program: ",
+            $"error: {other.Urls.Single()} did not respond like a RaftSim server: ",
             await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", other.Urls.Single()]),
             StringComparison.Ordinal);
     }
@@ -184,12 +184,12 @@ public sealed class OperatorCommandTests : IDisposable
             new()
             {
                 Id = new("a"), Name = "s1.global", State = RaftState.Leader, Health = new(true, At(0)),
-                HealthReason = "answers, in contact and up to date", Outlook = "nothing to do",
+                HealthReason = "alive, in contact with the leader and up to date", Outlook = "nothing to do",
             },
             new()
             {
                 Id = new("c"), State = RaftState.NonVoter, Health = new(false, At(90_001)),
-                HealthReason = "not alive: membership has it as failed", Outlook = "kept c: [reason]",
+                HealthReason = "not alive: its member status is failed", Outlook = "kept c: [reason]",
             },
         ],
         Events =

@@ -55,7 +55,7 @@ public sealed class PlainTextTests : IDisposable
 
         string line = await InProcess.FailAsync(_folder.Path, null, [.. command.Split(' '), "-address", server.Urls.Single()]);
 
-        Assert.Contains("gives another answer than servers of this program: ", line, StringComparison.Ordinal);
+        Assert.Contains("did not respond like a RaftSim server: ", line, StringComparison.Ordinal);
     }
 
     // Goal: JSON has no active characters either, and keeps its meaning.

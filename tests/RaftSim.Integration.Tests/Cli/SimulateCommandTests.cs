@@ -24,10 +24,10 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Equal(first, second);
         string[] lines = first.TrimEnd('\n').Split('\n');
         Assert.Equal("seed 42", lines[0]);
-        Assert.Equal("passed: no promise was broken", lines[1]);
+        Assert.Equal("passed: no violations", lines[1]);
         Assert.Matches("^replay: dotnet run --project src/RaftSim.Cli -- simulate --seed 42 .* --duration 3s ", lines[2]);
         Assert.Matches("^[0-9]+ servers, [.0-9]+s of virtual time, ", lines[3]);
-        Assert.Contains(lines, line => line.StartsWith("made of: election timeout ", StringComparison.Ordinal));
+        Assert.Contains(lines, line => line.StartsWith("setup: election timeout ", StringComparison.Ordinal));
         Assert.Matches("^trace [0-9a-f]{32}$", lines[^1]);
     }
 
@@ -65,7 +65,7 @@ public sealed class SimulateCommandTests : IDisposable
         string first = await SucceedAsync($"simulate --seeds {range} --duration 1s");
         string second = await SucceedAsync($"simulate --seeds {range} --duration 1s");
 
-        string verdict = $"passed: no promise was broken in {done.Split(' ')[0]} worlds";
+        string verdict = $"passed: no violations in {done.Split(' ')[0]} worlds";
         Assert.StartsWith($"seeds {range}\n{verdict}\n", first, StringComparison.Ordinal);
         Assert.Contains(done, first, StringComparison.Ordinal);
         Assert.Contains(" 0% one-vote ", first, StringComparison.Ordinal);
@@ -86,7 +86,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Equal("seed 7", lines[1]);
         Assert.Matches("^FAILED after [^:]*: never-struck: ", lines[2]);
         Assert.Matches("^replay: .* simulate --seed 7 ", lines[3]);
-        Assert.Equal("seen again in a fresh process", lines[^2]);
+        Assert.Equal("reproduced in a fresh process", lines[^2]);
         Assert.Matches("^trace [0-9a-f]{32}$", lines[^1]);
     }
 
@@ -147,12 +147,12 @@ public sealed class SimulateCommandTests : IDisposable
         (string same, _) = await InProcess.EndAsync(0, _folder.Path, null, met);
         Assert.Equal(free, same.Replace(" --require 'commands max <= 10s'", "", StringComparison.Ordinal));
         (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, broken);
-        Assert.Contains(": required: commands p50 <= 1µs was asked for, but it was ", text, StringComparison.Ordinal);
+        Assert.Contains(": required: commands p50 <= 1µs is required, but the result was ", text, StringComparison.Ordinal);
         Assert.Matches(" --require 'commands p50 <= 1µs'\n[0-9]+ servers, ", text);
         string[] range = ["simulate", "--seeds", "6..9", "--duration", "5s", "--faults", "none"];
         await InProcess.EndAsync(0, _folder.Path, null, [.. range, "--require", "commands max <= 10s"]);
         (_, string error) = await InProcess.EndAsync(1, _folder.Path, null, [.. range, "--require", "commands p50 <= 1us"]);
-        Assert.Contains("FAILED: commands p50 <= 1µs was asked for, but it was ", error, StringComparison.Ordinal);
+        Assert.Contains("FAILED: commands p50 <= 1µs is required, but the result was ", error, StringComparison.Ordinal);
     }
 
     // Goal: a trace describes the run line by line, and writing it changes nothing.
@@ -169,11 +169,11 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: an invalid argument is reported in one line that names the value and the rule, as in every other command.
     [Theory]
-    [InlineData("simulate", "give one of --seed N, --seeds A..B and --scenario FILE")]
-    [InlineData("simulate --seed 1 --seeds 1..2", "give one of --seed N, --seeds A..B and --scenario FILE")]
+    [InlineData("simulate", "specify one of --seed N, --seeds A..B and --scenario FILE")]
+    [InlineData("simulate --seed 1 --seeds 1..2", "specify one of --seed N, --seeds A..B and --scenario FILE")]
     [InlineData(
         "simulate --seed 1 --scenario s",
-        "--scenario s: the file says all; of the other options only --trace, --html and --shrink go with it")]
+        "--scenario s: the file defines the whole run; only --trace, --html and --shrink can be used with it")]
     [InlineData("simulate --seed x", "--seed x: must be a whole number from 0 to 18446744073709551615")]
     [InlineData("simulate --seed -1", "--seed -1: must be a whole number from 0 to 18446744073709551615")]
     [InlineData(
@@ -182,11 +182,11 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData(
         "simulate --seeds 5",
         "--seeds 5: must be A..B, two whole numbers from 0 to 18446744073709551615, the smaller one first")]
-    [InlineData("simulate --seeds 1..2 --trace t", "--trace t: goes with --seed only")]
+    [InlineData("simulate --seeds 1..2 --trace t", "--trace t: can be used only with --seed")]
     [InlineData(
         "simulate --seeds 1..9 --shard 0/2 --require x",
-        "--require x: does not go with --shard, which runs only some of the seeds: give it to 'simulate merge'")]
-    [InlineData("simulate --seed 1 --hashes h", "--hashes h: goes with --seeds only")]
+        "--require x: cannot be used with --shard, which runs only some of the seeds: pass it to 'simulate merge'")]
+    [InlineData("simulate --seed 1 --hashes h", "--hashes h: can be used only with --seeds")]
     [InlineData(
         "simulate --seed 1 --require fast",
         "--require fast: must be commands, failovers or standstill, then p1 to p99 or max, then <= and a time above 0, such as "
@@ -237,7 +237,7 @@ public sealed class SimulateCommandTests : IDisposable
         string told = await SucceedAsync("simulate --scenario cut.scenario --trace run.txt");
 
         Assert.Equal(silent, told);
-        Assert.StartsWith("seed 7\npassed: no promise was broken\nreplay: ", silent, StringComparison.Ordinal);
+        Assert.StartsWith("seed 7\npassed: no violations\nreplay: ", silent, StringComparison.Ordinal);
         Assert.Contains("\n3 servers, ", silent, StringComparison.Ordinal);
         Assert.Matches("\ntrace [0-9a-f]{32}\n$", silent);
         Assert.Contains(
@@ -291,7 +291,7 @@ public sealed class SimulateCommandTests : IDisposable
     {
         string text = await SucceedAsync("simulate --seed 44 --duration 2s --shrink left");
 
-        Assert.Contains("\nnothing to shrink: no promise was broken\n", text, StringComparison.Ordinal);
+        Assert.Contains("\nnothing to shrink: the run has no violation\n", text, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(Path.Combine(_folder.Path, "left")));
     }
 

@@ -66,7 +66,7 @@ public sealed class SimulateHtmlTests : IDisposable
     [InlineData("--seeds 1..2 --shrink left --html no/such/folder/p.html", "error: --html no/such/folder/p.html: ")]
     [InlineData(
         "--seeds 1..2 --html p.html",
-        "error: --html p.html: goes with --seed and --scenario; with --seeds only beside --shrink, for the seed that fails")]
+        "error: --html p.html: requires --seed or --scenario, or --seeds with --shrink for the failing seed")]
     public async Task A_page_that_cannot_be_written_is_told_in_one_line(string options, string line)
     {
         string told = await InProcess.FailAsync(_folder.Path, null, $"simulate {options}".Split(' '));

@@ -36,7 +36,7 @@ public sealed class SimulateMergeTests : IDisposable
         string[] merge = ["simulate", "merge", "x.json", "--require"];
         await InProcess.EndAsync(0, _folder.Path, null, [.. merge, "commands max <= 1h"]);
         (_, string error) = await InProcess.EndAsync(1, _folder.Path, null, [.. merge, "commands p50 <= 1us"]);
-        Assert.StartsWith("FAILED: commands p50 <= 1µs was asked for, but it was ", error, StringComparison.Ordinal);
+        Assert.StartsWith("FAILED: commands p50 <= 1µs is required, but the result was ", error, StringComparison.Ordinal);
         Assert.StartsWith(
             "error: --require fast: must be commands, ",
             await InProcess.FailAsync(_folder.Path, null, [.. merge, "fast"]),
@@ -67,9 +67,10 @@ public sealed class SimulateMergeTests : IDisposable
 
     // Goal: an invalid argument is reported with its rule.
     [Theory]
-    [InlineData("simulate --seeds 1..9 --shard 4/4", "--shard 4/4: must be I/N, the share and how many there are")]
-    [InlineData("simulate --seeds 1..3 --shard 0/4", "--shard 0/4: 3 seeds are too few for 4 shares")]
-    [InlineData("simulate --seed 1 --results x.json", "--results x.json: goes with --seeds only")]
+    [InlineData("simulate --seeds 1..9 --shard 4/4",
+        "--shard 4/4: must be I/N, the shard number (from 0) and the number of shards")]
+    [InlineData("simulate --seeds 1..3 --shard 0/4", "--shard 0/4: 3 seeds are too few for 4 shards")]
+    [InlineData("simulate --seed 1 --results x.json", "--results x.json: can be used only with --seeds")]
     [InlineData("simulate merge none.json", "merge none.json: ")]
     public async Task A_wrong_argument_is_named_with_its_rule(string line, string message)
     {

@@ -23,7 +23,7 @@ public sealed class SimulateProgressTests : IDisposable
             terminal => terminal with { Time = new Leaps(TimeSpan.FromSeconds(2)) },
             "simulate", "--seeds", $"7..{ulong.MaxValue}", "--duration", "1s");
 
-        Assert.Matches(", under way: [0-9]+( [0-9]+)*$", await run.Error.WaitForAsync("under way: "));
+        Assert.Matches(", running: [0-9]+( [0-9]+)*$", await run.Error.WaitForAsync("running: "));
         Assert.Equal(1, await run.InterruptAsync());
         Assert.DoesNotContain("under way", run.Out.Text, StringComparison.Ordinal);
     }
@@ -69,7 +69,7 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Null(LoneRun.Run(world, _ => Wait(world, isTold), "again", terminal));
         isTold.Set();
         Assert.Contains(
-            "FAILED after 0s: hangs: for 00:01:00 a step has not come to its end\nreplay: again\n",
+            "FAILED after 0s: hangs: a step has not finished within 00:01:00\nreplay: again\n",
             told.Text,
             StringComparison.Ordinal);
     }
@@ -130,7 +130,7 @@ public sealed class SimulateProgressTests : IDisposable
         while (!Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]", RegexOptions.None, Quick.SafetyNet));
 
         Assert.Equal(1, await run.InterruptAsync());
-        Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is not whole$", run.Error.Text);
+        Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
         Assert.Contains("3 servers, ", run.Out.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("\ntrace ", run.Out.Text, StringComparison.Ordinal);
         string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "trace"));
@@ -171,7 +171,7 @@ public sealed class SimulateProgressTests : IDisposable
         SimulationRequest request = new(8, 8, 3, SimWorld.DurationMax, FaultPlan.All, null, null);
         string line = FreshProcess.Confirm(request, SimWorld.Swarm(8).Result, TimeSpan.Zero, TimeProvider.System);
         Assert.Equal(
-            "NOT SEEN AGAIN in a fresh process, which said nothing for 00:00:00: the simulator is at fault, too", line);
+            "NOT REPRODUCED in a fresh process, which printed nothing for 00:00:00: this is also a bug in the simulator", line);
     }
 
     // Goal: help lists every fault, and shows no value for options that take none.
@@ -181,7 +181,7 @@ public sealed class SimulateProgressTests : IDisposable
         (string text, _) = await InProcess.EndAsync(0, _folder.Path, null, "simulate", "--help");
         string words = string.Join(' ', text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains(
-            $"There are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
+            $"The faults are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
             words,
             StringComparison.Ordinal);
         Assert.Contains(" --twice Runs every world a second time", words, StringComparison.Ordinal);

@@ -38,7 +38,7 @@ public sealed class StorageInspectTests : IDisposable
             Vote         server-1
             First entry  1
             Last entry   12, of term 3
-            Entries      1 noop, 9 command (7 of the user), 2 configuration
+            Entries      1 noop, 9 command (7 user), 2 configuration
             Snapshot     none
 
             Latest configuration, entry 5 of term 3
@@ -47,7 +47,7 @@ public sealed class StorageInspectTests : IDisposable
               server-2  10.0.0.2:1  voter      1
               server-3  10.0.0.3:1  non-voter  5
 
-            Autopilot configuration, if every entry is applied (which of them are committed is not stored)
+            Autopilot configuration, if every entry is applied (the commit index is not stored)
               CleanupDeadServers       true
               LastContactThreshold     200ms
               MaxTrailingLogs          77
@@ -64,7 +64,7 @@ public sealed class StorageInspectTests : IDisposable
               log-0000000000000001.seg  65536  62504  17
               log-0000000000000002.seg  65536  61504  7
               log-0000000000000003.seg  65536  21184  2
-            Synced through frame 23 of 24, as far as the log itself proves it
+            Synced through frame 23 of 24, according to the log itself
 
             """,
             text);
@@ -82,18 +82,17 @@ public sealed class StorageInspectTests : IDisposable
         Assert.Equal("Index  Term  Kind           Bytes  What", lines[2]);
         Assert.Equal("2      3     noop           0", lines[3]);
         Assert.Equal(
-            "3      3     command        50     autopilot's first settings: CleanupDeadServers=true "
-            + "LastContactThreshold=200ms MaxTrailingLogs=250 MinQuorum=0 ServerStabilizationTime=10s "
-            + "EnableRedundancyZones=false DisableUpgradeMigration=false EnableCustomUpgrades=false; "
-            + "by server-1 at 1970-01-01T00:00:01.000Z",
+            "3      3     command        50     initial autopilot settings: CleanupDeadServers=true LastContactThreshold=200ms "
+            + "MaxTrailingLogs=250 MinQuorum=0 ServerStabilizationTime=10s EnableRedundancyZones=false "
+            + "DisableUpgradeMigration=false EnableCustomUpgrades=false; by server-1 at 1970-01-01T00:00:01.000Z",
             lines[4]);
         Assert.StartsWith(
-            "4      3     command        53     autopilot's settings if ModifyIndex is 3: CleanupDeadServers=true ",
+            "4      3     command        53     autopilot settings if ModifyIndex is 3: CleanupDeadServers=true ",
             lines[5], StringComparison.Ordinal);
         Assert.Equal(
             "5      3     configuration  135    10.0.0.1:1 voter, 10.0.0.2:1 voter, 10.0.0.3:1 non-voter", lines[6]);
         Assert.Equal(
-            "6      3     command        20035  user's command of 20000 bytes; by server-1 at 1970-01-01T00:00:03.000Z",
+            "6      3     command        20035  user command of 20000 bytes; by server-1 at 1970-01-01T00:00:03.000Z",
             lines[7]);
         Assert.Equal([""], lines[8..]);
     }
@@ -166,11 +165,11 @@ public sealed class StorageInspectTests : IDisposable
 
     // Goal: an invalid range is reported with the rule.
     [Theory]
-    [InlineData("5", "must be A..B, two indexes from 1, the smaller one first")]
-    [InlineData("0..5", "must be A..B, two indexes from 1, the smaller one first")]
-    [InlineData("6..5", "must be A..B, two indexes from 1, the smaller one first")]
-    [InlineData("a..b", "must be A..B, two indexes from 1, the smaller one first")]
-    [InlineData("13..20", "the log has the entries 1 to 12")]
+    [InlineData("5", "must be A..B, two indexes of at least 1, the smaller one first")]
+    [InlineData("0..5", "must be A..B, two indexes of at least 1, the smaller one first")]
+    [InlineData("6..5", "must be A..B, two indexes of at least 1, the smaller one first")]
+    [InlineData("a..b", "must be A..B, two indexes of at least 1, the smaller one first")]
+    [InlineData("13..20", "the log contains entries 1 to 12")]
     public async Task A_wrong_range_is_told_in_one_line(string entries, string rule) => Assert.Equal(
         $"error: --entries \"{entries}\": {rule}",
         await InProcess.FailAsync(

@@ -29,14 +29,14 @@ public sealed class StorageRecoverTests : IDisposable
 
         Assert.Contains(
             $"The folder {_data} belongs to server server-1 at 10.0.0.1:1.\n", text, StringComparison.Ordinal);
-        Assert.Contains("is to replace the membership of entry 5:\n", text, StringComparison.Ordinal);
+        Assert.Contains("will replace the membership of entry 5:\n", text, StringComparison.Ordinal);
         Assert.Contains("server-1  10.0.0.1:1  a     voter      voter, this server\n", text, StringComparison.Ordinal);
         Assert.Contains("server-3  10.0.0.3:1        non-voter  removed\n", text, StringComparison.Ordinal);
         Assert.Contains("  1. Entries that were acknowledged by servers that are gone", text, StringComparison.Ordinal);
         Assert.Contains("  2. Entries of this log that were never committed become", text, StringComparison.Ordinal);
         Assert.Contains("  3. A server that is removed must never be started with", text, StringComparison.Ordinal);
-        Assert.Contains("  4. Only one server may be treated like this", text, StringComparison.Ordinal);
-        Assert.Contains("Type the server's id to go on: Done: entry 13 of term ", text, StringComparison.Ordinal);
+        Assert.Contains("  4. Recover only one server", text, StringComparison.Ordinal);
+        Assert.Contains("Type the server's id to continue: Done: entry 13 of term ", text, StringComparison.Ordinal);
         JsonElement after = await InspectAsync();
         Assert.Equal(13, after.GetProperty("LastIndex").GetInt32());
         Assert.Equal(after.GetProperty("Term").GetUInt64(), after.GetProperty("LastTerm").GetUInt64());
@@ -63,7 +63,7 @@ public sealed class StorageRecoverTests : IDisposable
 
         (string text, string error) = await RecoverAsync(1, answer, "10.0.0.1:1");
 
-        Assert.Contains("What this gives up:", text, StringComparison.Ordinal);
+        Assert.Contains("Risks:", text, StringComparison.Ordinal);
         Assert.Equal("error: the answer is not server-1: nothing was changed\n", error);
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
@@ -76,7 +76,7 @@ public sealed class StorageRecoverTests : IDisposable
 
         (string text, _) = await RecoverAsync(0, "", "10.0.0.1:1,x=10.0.0.3:1", "--yes");
 
-        Assert.Contains("What this gives up:", text, StringComparison.Ordinal);
+        Assert.Contains("Risks:", text, StringComparison.Ordinal);
         Assert.Contains($"note: {StoredFolder.Third}, offset 21184: ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("Type the server's id", text, StringComparison.Ordinal);
         JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
@@ -97,8 +97,8 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: an invalid list is reported in one line, and nothing is written.
     [Theory]
-    [InlineData("10.0.0.1:1,10.0.0.9:1", "10.0.0.9:1 is not in the latest configuration in its log, at index 5; there "
-        + "are 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
+    [InlineData("10.0.0.1:1,10.0.0.9:1",
+        "10.0.0.9:1 is not in the latest configuration in its log, at index 5; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
     [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this folder belongs to")]
     [InlineData("a=10.0.0.1:1,b=10.0.0.1:1", "must not list b=10.0.0.1:1 twice")]
     [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
@@ -120,8 +120,8 @@ public sealed class StorageRecoverTests : IDisposable
         await RecoverAsync(0, "", "10.0.0.1:1", "--yes");
 
         Assert.Equal(
-            "error: --peers \"10.0.0.1:1\": these are the voters of the latest configuration in its log, at index 13, "
-            + "already: there is nothing to recover",
+            "error: --peers \"10.0.0.1:1\": these are already the voters of the latest configuration in its log, at index 13: "
+            + "there is nothing to recover",
             await InProcess.FailAsync(
                 _folder.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
     }
@@ -134,7 +134,7 @@ public sealed class StorageRecoverTests : IDisposable
 
         Assert.Equal("error: --peers: must be given", await InProcess.FailAsync(
             _folder.Path, null, "storage", "recover", "--data-dir", _data));
-        Assert.Equal("error: --data-dir \"empty\": is empty: there is no log in it", await InProcess.FailAsync(
+        Assert.Equal("error: --data-dir \"empty\": is empty: it contains no log", await InProcess.FailAsync(
             _folder.Path, null, "storage", "recover", "--data-dir", "empty", "--peers", "10.0.0.1:1"));
         Assert.Empty(Directory.EnumerateFileSystemEntries(empty));
         using FileDisk server = new(_data, _ => { });

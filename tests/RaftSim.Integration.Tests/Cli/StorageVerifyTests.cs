@@ -54,11 +54,9 @@ public sealed class StorageVerifyTests : IDisposable
         (string text, _) = await VerifyAsync(0);
 
         Assert.StartsWith(
-            $"note: {StoredFolder.Third}, offset 21184: behind the last frame stand 9 bytes of a write that a crash "
-            + "cut off and nobody was told of (the checksum of the frame's head does not match); "
-            + "the server drops them at its start\n"
-            + "note: log-0000000000000004.seg.tmp: it was still being made; "
-            + "the server deletes it at its start\n"
+            $"note: {StoredFolder.Third}, offset 21184: the last frame is followed by 9 bytes of an unacknowledged write that "
+            + "a crash interrupted (the checksum of the frame header does not match); the server discards them at startup\n"
+            + "note: log-0000000000000004.seg.tmp: it is incomplete; the server deletes it at startup\n"
             + "ok: 3 segments, ", text, StringComparison.Ordinal);
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
@@ -69,8 +67,8 @@ public sealed class StorageVerifyTests : IDisposable
     {
         StoredFolder.Flip(_data, StoredFolder.Second, 30_000);
 
-        await RefusedAsync($"{StoredFolder.Second}, offset 21184: the checksum of the frame's body does not match; "
-            + "frame 19 belongs here, and offset 61504 says that all up to 22 was synced");
+        await RefusedAsync($"{StoredFolder.Second}, offset 21184: the checksum of the frame body does not match; frame 19 "
+            + "belongs here, and offset 61504 records that everything up to 22 was synced");
     }
 
     // Goal: the same holds for a missing segment, and for a header that is truncated, overwritten or in a newer format.
@@ -83,13 +81,13 @@ public sealed class StorageVerifyTests : IDisposable
 
         File.Move(Path.Combine(_data, "elsewhere"), Path.Combine(_data, StoredFolder.Second));
         StoredFolder.Cut(_data, StoredFolder.Second, 1023);
-        await RefusedAsync($"{StoredFolder.Second}, offset 0: the file ends inside its head of 1024 bytes");
+        await RefusedAsync($"{StoredFolder.Second}, offset 0: the file ends inside its header of 1024 bytes");
 
         StoredFolder.Overwrite(_data, StoredFolder.First, 8, [1, 0, 0, 0]);
-        await RefusedAsync($"{StoredFolder.First}, offset 0: format version 1 is not known (this program knows 2)");
+        await RefusedAsync($"{StoredFolder.First}, offset 0: format version 1 is not supported (this program supports 2)");
 
         StoredFolder.Overwrite(_data, StoredFolder.First, 0, "no log"u8);
-        await RefusedAsync($"{StoredFolder.First}, offset 0: this is not the head of a log segment");
+        await RefusedAsync($"{StoredFolder.First}, offset 0: this is not the header of a log segment");
     }
 
     // Goal: an intact entry that no server could use is reported with the frame that contains it.
@@ -100,8 +98,8 @@ public sealed class StorageVerifyTests : IDisposable
         StoredFolder.Write(_data,
             [new(13, null, null, null, StoredFolder.Slices(new LogEntry(new(13), new(3), EntryKind.Command, later)))]);
 
-        await RefusedAsync($"{StoredFolder.Third}, offset 21184: entry 13: a command in the log cannot be read: "
-            + "format version 9 is newer than 1, the newest known here");
+        await RefusedAsync($"{StoredFolder.Third}, offset 21184: entry 13: a command in the log cannot be read: format version 9 "
+            + "is newer than 1, the newest supported version");
     }
 
     // Goal: a folder without a log is distinguished from a damaged one. If the server's folder is inside it, the error
@@ -119,13 +117,13 @@ public sealed class StorageVerifyTests : IDisposable
             await FailAsync("--data-dir", "nowhere"));
         Assert.Equal($"error: data folder {file}: is a file, not a folder", await FailAsync("--data-dir", "file"));
         Assert.Equal(
-            "error: --data-dir \"empty\": is empty: there is no log in it", await FailAsync("--data-dir", "empty"));
+            "error: --data-dir \"empty\": is empty: it contains no log", await FailAsync("--data-dir", "empty"));
         Assert.Equal(
             $"error: --data-dir \".\": must be the folder of one server, such as {Path.Combine(".", "s1")}",
             await FailAsync("--data-dir", "."));
         Directory.CreateDirectory(Path.Combine(empty, "music"));
         Assert.Equal(
-            "error: --data-dir \"empty\": is no server's data folder: there is no segment of a log in it",
+            "error: --data-dir \"empty\": is not a server's data folder: it contains no log segment",
             await FailAsync("--data-dir", "empty"));
         Assert.Equal([Path.Combine(empty, "music")], Directory.EnumerateFileSystemEntries(empty));
     }

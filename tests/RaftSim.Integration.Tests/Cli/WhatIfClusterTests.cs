@@ -49,7 +49,7 @@ public sealed class WhatIfClusterTests : IDisposable
         await using WebApplication nomad = await ServeAsync([], Members("failed"));
         (string text, _) = await InProcess.EndAsync(
             0, _folder.Path, null, "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seed", "1");
-        Assert.Contains("No server leads.", text, StringComparison.Ordinal);
+        Assert.Contains("There is no leader.", text, StringComparison.Ordinal);
     }
 
     // Goal: the same of a cluster of our own, with its settings and names.
@@ -67,15 +67,15 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("s3 stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps s3: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
-        Assert.EndsWith(" 3 vote: s1, s2 and s3, of which s3 is down.", text.TrimEnd('\n'), StringComparison.Ordinal);
+        Assert.EndsWith(" 3 voters: s1, s2 and s3, of which s3 is down.", text.TrimEnd('\n'), StringComparison.Ordinal);
     }
 
     // Goal: a refusal, or an answer of another program, is an error of one line.
     [Theory]
     [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied)")]
-    [InlineData(200, "{}", "gives another answer than Nomad's API has: Servers is missing")]
-    [InlineData(200, "<html>", "gives another answer than servers of this program: ")]
-    [InlineData(200, "[1]", "gives another answer than Nomad's API has: ")]
+    [InlineData(200, "{}", "did not respond like Nomad's API: Servers is missing")]
+    [InlineData(200, "<html>", "did not respond like a RaftSim server: ")]
+    [InlineData(200, "[1]", "did not respond like Nomad's API: ")]
     public async Task What_is_no_cluster_is_told_in_one_line(int status, string body, string told)
     {
         await using WebApplication other = await StartAsync(app => app.Run(context =>

@@ -21,8 +21,8 @@ public sealed class WhatIfCommandTests : IDisposable
     public async Task An_example_goes_as_it_says(string name)
     {
         string text = await SucceedAsync($"what-if {name} --seeds 1..4");
-        Assert.Contains("\nThe usual course, in ", text, StringComparison.Ordinal);
-        Assert.Contains(" The end: ", text, StringComparison.Ordinal);
+        Assert.Contains("\nThe most common outcome, in ", text, StringComparison.Ordinal);
+        Assert.Contains(" End of the run: ", text, StringComparison.Ordinal);
         Assert.Contains($" what-if {name} --seed ", text, StringComparison.Ordinal);
         Assert.Contains($"\n{name} ", "\n" + await SucceedAsync("what-if --list"), StringComparison.Ordinal);
     }
@@ -51,7 +51,7 @@ public sealed class WhatIfCommandTests : IDisposable
     {
         string text = await SucceedAsync("what-if lose-two-servers --servers 7 --min-quorum 7 --seed 1");
         Assert.Contains("fewer than MinQuorum 7.", text, StringComparison.Ordinal);
-        Assert.Contains(" 7 vote: ", text, StringComparison.Ordinal);
+        Assert.Contains(" 7 voters: ", text, StringComparison.Ordinal);
     }
 
     // Goal: programs get one JSON object.
@@ -104,17 +104,17 @@ public sealed class WhatIfCommandTests : IDisposable
     // Goal: an error is one line with the value and the rule, or with a suggestion.
     [Theory]
     [InlineData("lose-zone", "\"lose-zone\": no such file or example; did you mean \"lose-a-zone\"?")]
-    [InlineData("nothing", "\"nothing\": no such file or example; --list names the examples")]
+    [InlineData("nothing", "\"nothing\": no such file or example; --list shows the examples")]
     [InlineData("bad.txt", "bad.txt: line 2, column 8: \"sotp\": did you mean \"stop\"?")]
     [InlineData("old.txt", "old.txt: line 1, column 1: ")]
-    [InlineData("empty.txt", "empty.txt: nothing happens in it: add a line such as 'at 10s stop any 1'")]
+    [InlineData("empty.txt", "empty.txt: contains no events: add a line such as 'at 10s stop any 1'")]
     [InlineData("--stop s9", "--stop s9: there is no s9: servers are s0 to s2")]
     [InlineData("--stop laeder", "--stop laeder: did you mean \"leader\"?")]
     [InlineData("--servers 0", "--servers 0: must be a whole number from 1 to 1000")]
-    [InlineData("--min-quorum x", "--min-quorum x: 'MinQuorum=x': must be a whole number from 0 on")]
+    [InlineData("--min-quorum x", "--min-quorum x: 'MinQuorum=x': must be a whole number, 0 or more")]
     [InlineData("--restart-after soon", "--restart-after soon: must be a time above 0, such as 30s")]
     [InlineData("--duration 5s", "--stop 1: must not be after the end, which is at 5s")]
-    [InlineData("--seed 1 --seeds 1..2", "--seed 1: does not go with --seeds 1..2")]
+    [InlineData("--seed 1 --seeds 1..2", "--seed 1: cannot be used with --seeds 1..2")]
     [InlineData("--seeds 2..1", "--seeds 2..1: must be A..B, two whole numbers, the smaller one first, and at most 100000 seeds")]
     [InlineData("--html no/such/folder/p.html", "--html no/such/folder/p.html: ")]
     [InlineData("--from 127.0.0.1:4646", "--from \"127.0.0.1:4646\": must be a URL such as http://127.0.0.1:4646")]

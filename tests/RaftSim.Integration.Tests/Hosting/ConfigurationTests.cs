@@ -90,7 +90,7 @@ public sealed class ConfigurationTests
         "Raft:InitialAutopilot:MinQuorum \"some\": must be a number from 0 to 18446744073709551615")]
     [InlineData(
         """{ "Peers": [ { "Name": "s1", "Adress": "127.0.0.1:1" } ] }""",
-        "Raft:Peers:0:Adress: no such setting; known are Name, Address")]
+        "Raft:Peers:0:Adress: no such setting; the settings are Name, Address")]
     public void What_cannot_be_bound_is_named(string json, string line)
     {
         OptionsValidationException wrong = Assert.Throws<OptionsValidationException>(() => Read(Way.AddRaftServer, json));
@@ -110,7 +110,7 @@ public sealed class ConfigurationTests
         Assert.Equal(2, wrong.Failures.Count());
         Assert.StartsWith("Raft:ElectionTimeout \"x\": ", wrong.Failures.First(), StringComparison.Ordinal);
         Assert.StartsWith(
-            "Raft:A, Raft:B, Raft:C and 2 more: no such setting; known are Name, Region, ",
+            "Raft:A, Raft:B, Raft:C and 2 more: no such setting; the settings are Name, Region, ",
             wrong.Failures.Last(),
             StringComparison.Ordinal);
         Assert.DoesNotContain("secret", wrong.Message, StringComparison.Ordinal);

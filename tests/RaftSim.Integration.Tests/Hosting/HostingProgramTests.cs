@@ -17,12 +17,12 @@ public sealed class HostingProgramTests : IDisposable
 
         Assert.Equal(1, await program.EndAsync());
 
-        Assert.Contains("s1 cannot go on: ", program.Out.Text, StringComparison.Ordinal);
+        Assert.Contains("s1 cannot continue: ", program.Out.Text, StringComparison.Ordinal);
     }
 
     // Goal: if a server cannot start, the program prints one line and exits with 1, without a stack trace or SIGABRT.
     [Theory]
-    [InlineData("s1", "log-0000000000000001.seg, offset 0: this is not the head of a log segment")]
+    [InlineData("s1", "log-0000000000000001.seg, offset 0: this is not the header of a log segment")]
     [InlineData("", "Name \"\": must")]
     public async Task Failed_start_ends_the_program_with_one_line_and_exit_code_1(string name, string reason)
     {

@@ -37,7 +37,7 @@ public sealed class RaftHealthCheckTests
 
         HealthReportEntry alone = await CheckAsync(host);
 
-        Assert.Equal((HealthStatus.Unhealthy, "s1 got no answer from a leader"), (alone.Status, alone.Description));
+        Assert.Equal((HealthStatus.Unhealthy, "s1 received no answer from a leader"), (alone.Status, alone.Description));
         await host.StopAsync().WaitAsync(Quick.SafetyNet);
     }
 

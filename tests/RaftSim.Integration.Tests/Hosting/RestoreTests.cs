@@ -125,7 +125,7 @@ public sealed class RestoreTests
         LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await AddAsync(server, 5);
         ErrorReply refused = Assert.IsType<ErrorReply>(await StepAsync(server, new(RestoreVerb.Begin), "Ledger"));
-        Assert.Equal("the state is of Ledger, but this cluster runs SumMachine", refused.Text);
+        Assert.Equal("the state belongs to Ledger, but this cluster runs SumMachine", refused.Text);
         Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class ForeignArchiveTests
 {
     private const string Path = "/v1/operator/snapshot";
-    private const string OfNomad = "it is an archive of Nomad, which RaftSim cannot restore";
+    private const string OfNomad = "it is a Nomad archive, which RaftSim cannot restore";
 
     // As Nomad 1.11.3 writes it. Its state begins with an empty map of MessagePack.
     private static readonly byte[] _nomadMeta = Encoding.ASCII.GetBytes(
@@ -50,7 +50,7 @@ public sealed class ForeignArchiveTests
     // Goal: an archive of a later format is refused by its number, and the order of the checksums does not matter.
     [Theory]
     [InlineData(2, 200, "")]
-    [InlineData(3, 500, "failed to restore from snapshot: it has format 3, but this program knows 1 to 2")]
+    [InlineData(3, 500, "failed to restore from snapshot: it has format 3, but this program supports 1 to 2")]
     public async Task Only_known_formats_are_restored(int format, int status, string text)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());

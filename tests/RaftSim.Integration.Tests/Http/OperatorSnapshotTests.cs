@@ -9,7 +9,7 @@ public sealed class OperatorSnapshotTests
     // Goal: no archive is saved that is too large to be restored.
     [Theory]
     [InlineData(1_000_000, null)]
-    [InlineData(150, "the state has more than 150 bytes: an archive of it could not be restored")]
+    [InlineData(150, "the state is larger than 150 bytes: an archive of it could not be restored")]
     public async Task A_state_that_could_not_be_restored_is_not_saved(long bytesMax, string? expected)
     {
         FakeOperator cluster = new()

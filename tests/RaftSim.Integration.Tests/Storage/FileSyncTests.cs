@@ -46,7 +46,7 @@ public sealed class FileSyncTests
         IOException fault = Assert.Throws<IOException>(
             () => FileSync.Require("/data", isFolder: true, () => InvalidArgument));
 
-        Assert.StartsWith("this file system cannot make names durable: ", fault.Message, StringComparison.Ordinal);
+        Assert.StartsWith("this file system cannot sync directories: ", fault.Message, StringComparison.Ordinal);
         Assert.EndsWith("(errno 22): /data", fault.Message, StringComparison.Ordinal);
     }
 

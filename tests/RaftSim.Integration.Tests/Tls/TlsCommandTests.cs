@@ -44,7 +44,7 @@ public sealed class TlsCommandTests : IDisposable
         await RunAsync("ca", "create");
         string ca = Path.Combine(_folder.Path, "nomad-agent-ca.pem");
         string before = await File.ReadAllTextAsync(ca);
-        Assert.Equal($"error: {ca}: exists already, and is not overwritten", await FailAsync("ca", "create"));
+        Assert.Equal($"error: {ca}: already exists and will not be overwritten", await FailAsync("ca", "create"));
         Assert.Equal("error: one of --server, --client and --cli must be given", await FailAsync("cert", "create"));
         Assert.Equal(
             "error: one of --server, --client and --cli must be given", await FailAsync("cert", "create", "-server", "-cli"));

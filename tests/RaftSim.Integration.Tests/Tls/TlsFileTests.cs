@@ -68,8 +68,8 @@ public sealed class TlsFileTests : IDisposable
         options.CaFile = _authority.CaFile;
         Assert.Equal(
             [
-                $"CertFile \"{options.CertFile}\": must be signed by an authority in {_authority.CaFile}, "
-                + "and contain all certificates between",
+                $"CertFile \"{options.CertFile}\": must be signed by an authority in {_authority.CaFile}, and contain all "
+                + "intermediate certificates",
             ],
             options.Problems());
         File.AppendAllText(options.CertFile, File.ReadAllText(intermediate.CaFile));
@@ -98,8 +98,8 @@ public sealed class TlsFileTests : IDisposable
             $"CertFile \"{client}\": must be a certificate for server.global.nomad");
         TlsOptions onlyServer = _authority.Issue(isForClients: false);
         Check(onlyServer, $"CertFile \"{onlyServer.CertFile}\": must be for server and client authentication");
-        Check(new() { RpcUpgradeMode = true }, "RpcUpgradeMode \"true\": must be false while servers use no TLS");
-        Check(new() { VerifyHttpsClient = true }, "VerifyHttpsClient \"true\": must be false while the HTTP API uses no TLS");
+        Check(new() { RpcUpgradeMode = true }, "RpcUpgradeMode \"true\": must be false when TLS between servers is off");
+        Check(new() { VerifyHttpsClient = true }, "VerifyHttpsClient \"true\": must be false when TLS for the HTTP API is off");
 
         TlsOptions With(string? ca = null, string? cert = null, string? key = null) =>
             new() { CaFile = ca ?? good.CaFile, CertFile = cert ?? good.CertFile, KeyFile = key ?? good.KeyFile };

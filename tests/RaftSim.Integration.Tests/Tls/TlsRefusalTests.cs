@@ -83,7 +83,8 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
 
         Assert.Contains("it accepts only connections with TLS", Assert.Single(_dialer.Lines), StringComparison.Ordinal);
         Assert.EndsWith(
-            ": the other side uses no TLS, which this server requires", Assert.Single(_logger.Lines), StringComparison.Ordinal);
+            ": the other side does not use TLS, which this server requires",
+            Assert.Single(_logger.Lines), StringComparison.Ordinal);
 
         void Count()
         {
@@ -114,7 +115,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         using RawPeer stranger = await RawPeer.ConnectAsync(_server.BoundEndPoint);
         await stranger.SayAsync([22, 3, 1, 0, 200, 1]);
         Assert.Equal("", await stranger.HearAsync());
-        Assert.Contains("it said nothing", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
+        Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
     private Envelope Message() => new()

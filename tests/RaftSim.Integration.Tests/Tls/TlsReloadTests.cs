@@ -29,7 +29,7 @@ public sealed class TlsReloadTests : IDisposable
         File.WriteAllText(options.CertFile, "half a fi");
         _time.Pass(5);
         Assert.StartsWith(
-            "Error: Keeps the previous certificate, because the files have changed and are not valid: CertFile ",
+            "Error: Keeping the previous certificate, because the changed files are not valid: CertFile ",
             Assert.Single(_logger.Lines), StringComparison.Ordinal);
         Assert.Equal(first, certificates.ExpiresAt);
 

@@ -148,10 +148,10 @@ public sealed class TlsTrustTests : IDisposable
     // Goal: a server and a command refuse a file for the same, true reason.
     [Theory]
     [InlineData("der", "cert", "must contain a certificate in PEM form; it is binary, such as DER or PKCS #12")]
-    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is damaged or cut off")]
+    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is damaged or truncated")]
     [InlineData("swapped", "key", "must contain a private key in PEM form; it has only CERTIFICATE")]
-    [InlineData("reversed", "key", "; it belongs to number 2, so put that first")]
-    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is damaged or another kind")]
+    [InlineData("reversed", "key", "; it belongs to certificate 2, so put that one first")]
+    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is damaged or of another kind")]
     [InlineData("encrypted", "key", "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password")]
     [InlineData("ed25519", "key", "must be an RSA or ECDSA key, as .NET requires for TLS; ")]
     public async Task The_true_reason_is_named(string fault, string file, string reason)
@@ -199,7 +199,7 @@ public sealed class TlsTrustTests : IDisposable
         });
         TlsOptions leaf = _root.Issue();
         Assert.EndsWith(
-            "must be an authority; CN=server.global.nomad may not sign",
+            "must be a certificate authority; CN=server.global.nomad may not sign certificates",
             await InProcess.FailAsync(
                 _root.PathOf(""), null, "tls", "cert", "create", "-cli", "-ca", leaf.CertFile, "-key", leaf.KeyFile),
             StringComparison.Ordinal);

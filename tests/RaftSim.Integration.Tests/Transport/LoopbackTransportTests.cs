@@ -14,7 +14,7 @@ public sealed class LoopbackTransportTests : TransportConformance
         await using LoopbackTransport first = hub.Connect(new("s1"), _ => { });
         TransportStartException fault =
             Assert.Throws<TransportStartException>(() => hub.Connect(new("s1"), _ => { }));
-        Assert.Equal("cannot listen at s1: another server has it", fault.Message);
+        Assert.Equal("cannot listen at s1: another server is using it", fault.Message);
     }
 
     protected override TransportHarness Create() => new Harness(encodes: false);

@@ -35,7 +35,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         RawPeer second = await IntroduceAsync(server);
         await second.SayAsync(Beginning(Limits.MessageBytesMax, sent: Limits.MessageBytesMax - 1));
         Assert.Equal("", await first.HearAsync());
-        Assert.Contains("unfinished frame", await _logger.LineWithAsync("Closed a connection"));
+        Assert.Contains("incomplete frame", await _logger.LineWithAsync("Closed a connection"));
 
         TransportEndpoint other = await _world.StartAsync();
         ServerMessage large = ServerMessage.Of(new ForwardedRequest(
@@ -52,7 +52,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         RawPeer peer = await IntroduceAsync(server);
         await peer.SayAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
         await EndsAsync(peer);
-        Assert.Contains("did not come within 10 s", await _logger.LineWithAsync("Closed a connection"));
+        Assert.Contains("did not arrive within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
 
     // Goal: a connection that sends a correct greeting and then nothing is closed after a time.
@@ -63,7 +63,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
     {
         await using TcpTransport server = Start(TcpHarness.Quick);
         await EndsAsync(await IntroduceAsync(server, lane));
-        Assert.Contains("no message came within 10 s", await _logger.LineWithAsync("Closed a connection"));
+        Assert.Contains("no message arrived within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
 
     // Goal: a server that sends nothing for hours stays connected.
@@ -156,7 +156,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         RawPeer newer = await ConnectAsync(server);
         await newer.SayAsync("RaftSim 2 control\n");
         Assert.Equal("RaftSim 1 refused\n", await newer.HearAsync());
-        Assert.Contains("speaks version 2", await _logger.LineWithAsync("speaks version"));
+        Assert.Contains("uses transport version 2", await _logger.LineWithAsync("uses transport version"));
         _time.Advance(TimeSpan.FromMinutes(2));
         Assert.Contains("Closed 39 more connections", await _logger.LineWithAsync("more connections"));
         Assert.Equal(3, _logger.Lines.Count);

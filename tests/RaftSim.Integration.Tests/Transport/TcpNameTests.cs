@@ -69,7 +69,7 @@ public sealed class TcpNameTests : IAsyncDisposable
         Assert.Equal("RaftSim 1 control\n", await stranger.HearAsync());
         _time.Advance(ConnectTimeout / 2);
         string line = await _logger.LineWithAsync("Cannot reach");
-        Assert.Contains("127.0.0.1: no answer within 1 s; 127.0.0.2: ", line);
+        Assert.Contains("127.0.0.1: no answer within 1s; 127.0.0.2: ", line);
     }
 
     // Goal: if resolving a name takes longer than the connection timeout, only the first message is delayed.
@@ -89,7 +89,7 @@ public sealed class TcpNameTests : IAsyncDisposable
         Assert.True(sender.TrySend(Message(name, Lane.Control)));
         Assert.True(await lookups.WaitAsync(TimeSpan.FromSeconds(60)));
         _time.Advance(ConnectTimeout);
-        Assert.Contains("its name was not resolved within 2 s", await _logger.LineWithAsync("Cannot reach"));
+        Assert.Contains("its name was not resolved within 2s", await _logger.LineWithAsync("Cannot reach"));
         lookup.SetResult([good.Address]);
         _time.Advance(TcpHarness.Quick.BackoffMax);
         Assert.True(sender.TrySend(Message(name, Lane.Control)));

@@ -36,7 +36,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         await stranger.SayAsync(nonsense);
         Assert.Equal("", await stranger.HearAsync());
-        Assert.Contains("no server of this kind", await _logger.LineWithAsync("Warning: Closed a connection"));
+        Assert.Contains("not a RaftSim server", await _logger.LineWithAsync("Warning: Closed a connection"));
         await StillServesAsync();
     }
 
@@ -46,14 +46,14 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     {
         using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         Assert.Equal("", await stranger.HearAsync());
-        Assert.Contains("it said nothing", await _logger.LineWithAsync("Closed a connection"));
+        Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"));
         await StillServesAsync();
     }
 
     // Goal: a server with a different version gets the reason why it is refused.
     [Theory]
-    [InlineData("RaftSim 2 control\n", "speaks version 2")]
-    [InlineData("RaftSim 1 express\n", "asks for express, which we do not take")]
+    [InlineData("RaftSim 2 control\n", "uses transport version 2")]
+    [InlineData("RaftSim 1 express\n", "asks for express, which this server does not accept")]
     public async Task Other_version_is_refused_with_an_answer(string hello, string reason)
     {
         using RawPeer newer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);

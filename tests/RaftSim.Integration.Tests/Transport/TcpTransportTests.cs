@@ -136,8 +136,8 @@ public sealed class TcpTransportTests
 
     // Goal: if a different program or an incompatible server answers at an address, the log names the reason.
     [Theory]
-    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "what listens there is no server of this kind")]
-    [InlineData("RaftSim 2 refused\n", "it speaks version 2 of the transport, we speak 1")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
+    [InlineData("RaftSim 2 refused\n", "it uses transport version 2, but this server uses 1")]
     public async Task Stranger_in_the_place_of_a_server_is_told(string answer, string reason)
     {
         ListeningLogger logger = new();

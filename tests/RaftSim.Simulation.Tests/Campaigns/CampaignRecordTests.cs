@@ -53,23 +53,23 @@ public sealed class CampaignRecordTests
         CampaignRecord record = Run(1, 2);
         string before = record.ToJson();
         Assert.Equal("seeds 2..3: some are in another file, too", Reject(record, Run(2, 3)));
-        Assert.Equal("version 2 ran it, and 1 the others", Reject(record, Empty("2", Duration.Seconds(5))));
+        Assert.Equal("it was run by version 2, but the others by 1", Reject(record, Empty("2", Duration.Seconds(5))));
         Assert.Equal(
-            "its worlds had --duration 6s --faults crash,bridge, and the others --duration 5s --faults crash,bridge",
+            "it was run with --duration 6s --faults crash,bridge, but the others with --duration 5s --faults crash,bridge",
             Reject(record, Empty("1", Duration.Seconds(6))));
         Assert.Equal(before, record.ToJson());
     }
 
     // Goal: a damaged file, or one of another kind, is rejected with the value that is wrong.
     [Theory]
-    [InlineData("\"Format\": 1", "\"Format\": 2", "format 2 is not 1: another version has written it")]
-    [InlineData("\"Worlds\": 2", "\"Worlds\": 3", "3 worlds are not 2 seeds")]
-    [InlineData("\"1..2\"", "\"2..1\"", "Seeds \"2..1\" is no range A..B, or overlaps another one")]
+    [InlineData("\"Format\": 1", "\"Format\": 2", "format 2 is not 1: another version wrote it")]
+    [InlineData("\"Worlds\": 2", "\"Worlds\": 3", "the number of worlds, 3, differs from the number of seeds, 2")]
+    [InlineData("\"1..2\"", "\"2..1\"", "Seeds \"2..1\" is not a range A..B, or overlaps another one")]
     [InlineData("\"Struck\": {", "\"Struck\": { \"rain\": 1,", "Struck: there is no fault \"rain\"")]
-    [InlineData("{", "[", "it is not what simulate --results writes")]
-    [InlineData("\"Events\":", "\"Evens\":", "it is not what simulate --results writes")]
-    [InlineData("\"Program\": \"1\"", "\"Program\": null", "it is not what simulate --results writes")]
-    [InlineData("\"1..2\"", "null", "Seeds \"\" is no range A..B, or overlaps another one")]
+    [InlineData("{", "[", "it was not written by simulate --results")]
+    [InlineData("\"Events\":", "\"Evens\":", "it was not written by simulate --results")]
+    [InlineData("\"Program\": \"1\"", "\"Program\": null", "it was not written by simulate --results")]
+    [InlineData("\"1..2\"", "null", "Seeds \"\" is not a range A..B, or overlaps another one")]
     public void A_damaged_file_is_rejected_by_its_cause(string text, string damaged, string reason)
     {
         string json = Run(1, 2).ToJson();

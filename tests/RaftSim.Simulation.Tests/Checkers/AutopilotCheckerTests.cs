@@ -51,9 +51,9 @@ public sealed class AutopilotCheckerTests
     {
         Configure(Members([0, 1, 2]));
         Pass(Timeout, heard: [1]);
-        Assert.Contains("was heard", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
+        Assert.Contains("was in contact", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
         Pass(Timeout * 2, heard: [1, 2]);
-        Assert.Contains("was heard", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
+        Assert.Contains("was in contact", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
     }
 
     // Goal: a leader that removes itself is detected.
@@ -62,7 +62,7 @@ public sealed class AutopilotCheckerTests
     {
         Configure(Members([0, 1, 2]));
         Pass(Timeout * 2, heard: [1, 2]);
-        Assert.Contains("leads", Caught(_safety, () => Remove(0, Members([1, 2]))), StringComparison.Ordinal);
+        Assert.Contains("is the leader", Caught(_safety, () => Remove(0, Members([1, 2]))), StringComparison.Ordinal);
     }
 
     // Goal: a removal is detected if the clean-up of dead servers is off, or if it would leave fewer than MinQuorum voters.
@@ -122,7 +122,7 @@ public sealed class AutopilotCheckerTests
         Pass(Duration.Seconds(6), heard: [1, 2]);
         Compute(StateOf(2));
         Pass(Duration.Seconds(6), heard: [1, 2]);
-        Assert.Contains("healthy for 6s only", Caught(_safety, () => Promote(2)), StringComparison.Ordinal);
+        Assert.Contains("healthy for only 6s", Caught(_safety, () => Promote(2)), StringComparison.Ordinal);
         Configure(Members([0, 1], 2));
         Pass(Duration.Seconds(4), heard: [1, 2]);
         Promote(2);
@@ -263,7 +263,7 @@ public sealed class AutopilotCheckerTests
         AutopilotState state = StateOf(2);
         Observe(_leader.Say(role: RaftRole.Follower));
         Observe(_leader.Say(term: 2, role: RaftRole.Leader));
-        Assert.Contains("has not reported", Caught(_health, () => Compute(state)), StringComparison.Ordinal);
+        Assert.Contains("did not report", Caught(_health, () => Compute(state)), StringComparison.Ordinal);
     }
 
     // Goal: callers get a state that a leader had between the request and the reply.

@@ -88,7 +88,7 @@ public sealed class CallersAnsweredTests
         void Answer() => _checker.Replied(new ReplyObservation(0, write, new ErrorReply(ServerErrorKind.OutcomeUnknown, "")));
         if (isSeen)
         {
-            Assert.Contains("followed that of term 4 for", Caught(_checker, Answer), StringComparison.Ordinal);
+            Assert.Contains("followed the leader of term 4 for", Caught(_checker, Answer), StringComparison.Ordinal);
         }
         else
         {

@@ -25,7 +25,7 @@ public sealed class CommandCheckerTests
     {
         _machines.Applied(Applied(0, 1, 1, "a"));
         Assert.Contains(
-            "another command",
+            "a different command",
             Caught(_machines, () => _machines.Applied(Applied(1, 1, 1, "z"))),
             StringComparison.Ordinal);
     }
@@ -39,7 +39,7 @@ public sealed class CommandCheckerTests
         Caught(_machines, () => _machines.Applied(Applied(0, 2, 1, "b")));
         Caught(_machines, () => _machines.Applied(Applied(0, 1, 1, "a")));
         Assert.Contains(
-            "other commands",
+            "different preceding commands",
             Caught(_machines, () => _machines.Applied(Applied(1, 2, 1, "b"))),
             StringComparison.Ordinal);
     }
@@ -50,7 +50,7 @@ public sealed class CommandCheckerTests
     {
         _machines.Applied(Applied(0, 1, 1, "a", "yes"));
         Assert.Contains(
-            "another answer",
+            "a different answer",
             Caught(_machines, () => _machines.Applied(Applied(1, 1, 1, "a", "no"))),
             StringComparison.Ordinal);
     }

@@ -73,7 +73,7 @@ public sealed class ConfigurationCheckerTests
         _checker.Observe(b.Say(configuration: Members([0]), append: [Change(1, 1, Members([0, 1, 2]))]));
         _checker.Observe(b.Say(configuration: Members([0]), append: [Change(2, 1, Members([0, 1, 2], 3))]));
         Assert.Contains(
-            "stands at 1", Caught(_checker, () => _checker.Observe(b.Say(truncateFrom: 2))), StringComparison.Ordinal);
+            "is at 1", Caught(_checker, () => _checker.Observe(b.Say(truncateFrom: 2))), StringComparison.Ordinal);
     }
 
     private LogEntry Change(ulong index, ulong term, Configuration configuration)

@@ -29,7 +29,7 @@ public sealed class ElectionsBeginTests
         Hear(RaftMessageKind.PreVote);
         Pass(1);
         Assert.Contains(
-            "server 0 has heard no leader for 2s by its clock, and has a vote in term 3",
+            "server 0 has not heard from a leader for 2s by its clock, and is a voter in term 3",
             Caught(_checker, () => Hear(RaftMessageKind.PreVote)),
             StringComparison.Ordinal);
     }

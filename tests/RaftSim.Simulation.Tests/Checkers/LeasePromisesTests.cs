@@ -27,7 +27,8 @@ public sealed class LeasePromisesTests
         Pass(900);
         Ask(RaftMessageKind.Vote, 4, "id2");
         Assert.Contains(
-            "server 0 votes for id2 in term 4, but heard its leader id1 900ms ago, by its clock, and has promised not to for 1s",
+            "server 0 votes for id2 in term 4, but heard from its leader id1 900ms ago, by its clock, and "
+            + "has promised not to for 1s",
             Caught(_checker, () => Say(term: 4, vote: "id2", leader: "")),
             StringComparison.Ordinal);
     }

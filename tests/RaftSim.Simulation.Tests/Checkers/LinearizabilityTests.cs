@@ -25,8 +25,8 @@ public sealed class LinearizabilityTests
         QueryRequest query = Ask("q");
         Sees("q", 4, "nothing");
         Assert.Contains(
-            "as of index 4, but 5 had been shown", Caught(() => Reply(query, 4, "nothing")), StringComparison.Ordinal);
-        Assert.Contains("no state machine said", Caught(() => Reply(query, 5, "nothing")), StringComparison.Ordinal);
+            "as of index 4, but 5 was already visible", Caught(() => Reply(query, 4, "nothing")), StringComparison.Ordinal);
+        Assert.Contains("no state machine gave", Caught(() => Reply(query, 5, "nothing")), StringComparison.Ordinal);
         Sees("q", 5, "a");
         Reply(query, 5, "a");
     }
@@ -40,7 +40,7 @@ public sealed class LinearizabilityTests
         QueryRequest second = Ask("second");
         Sees("second", 6, "");
         Assert.Contains(
-            "as of index 6, but 7 had been shown", Caught(() => Reply(second, 6, "")), StringComparison.Ordinal);
+            "as of index 6, but 7 was already visible", Caught(() => Reply(second, 6, "")), StringComparison.Ordinal);
     }
 
     // Goal: no false alarm if a query lacks a command that was acknowledged only after the query was sent, or if a
@@ -87,7 +87,7 @@ public sealed class LinearizabilityTests
         Reply(Ask("q"), 9, "");
         ProposeRequest late = Propose("b");
         Apply("b", 8);
-        Assert.Contains("9 had been shown", Caught(() => Reply(late, 8)), StringComparison.Ordinal);
+        Assert.Contains("9 was already visible", Caught(() => Reply(late, 8)), StringComparison.Ordinal);
     }
 
     // Goal: a refused command must never be applied, neither before nor after the refusal.
@@ -186,8 +186,8 @@ public sealed class LinearizabilityTests
         LogEntry first = new(new(1), new(1), EntryKind.Command, command);
         _history.Observe(new Forge(0).Say(append: [first, Entry(2, 1) with { Kind = EntryKind.Noop }], commit: 2));
         Open(1);
-        Assert.Contains("told so before", Caught(() => Open(1)), StringComparison.Ordinal);
-        Assert.Contains("nothing of that kind", Caught(() => Open(2)), StringComparison.Ordinal);
+        Assert.Contains("had already reported that", Caught(() => Open(1)), StringComparison.Ordinal);
+        Assert.Contains("no such entry", Caught(() => Open(2)), StringComparison.Ordinal);
         Caught(() => Open(3));
     }
 

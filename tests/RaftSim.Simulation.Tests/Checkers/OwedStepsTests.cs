@@ -40,7 +40,7 @@ public sealed class OwedStepsTests
             Pass(1);
             checker.Received(0, Ask(term: 4, last: 1));
         });
-        Assert.Contains("did not give it to id1", why, StringComparison.Ordinal);
+        Assert.Contains("did not vote for id1", why, StringComparison.Ordinal);
     }
 
     // Goal: no false alarm if the vote is given. No vote is due while the server hears a leader, for a candidate with a
@@ -233,7 +233,7 @@ public sealed class OwedStepsTests
         }
         else
         {
-            Assert.Contains("have not heard each other", Caught(checker, () => checker.Look(world.Now.Nanos)),
+            Assert.Contains("have not heard from each other", Caught(checker, () => checker.Look(world.Now.Nanos)),
                 StringComparison.Ordinal);
         }
     }

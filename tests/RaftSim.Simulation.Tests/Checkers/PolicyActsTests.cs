@@ -50,7 +50,7 @@ public sealed class PolicyActsTests
         Stop(2, 3);
         Pass(Timeout * 2, heard: 1);
         string why = Caught(_quorum, () => Act(EventAction.Promote, 3, Members([0, 1, 2, 3])));
-        Assert.EndsWith("lost the quorum by the Promotion of id3: 2 of 4 voters are there", why, StringComparison.Ordinal);
+        Assert.EndsWith("lost the quorum by the Promotion of id3: 2 of 4 voters are available", why, StringComparison.Ordinal);
     }
 
     // Goal: a demotion of a live server that costs the live quorum is detected. A demotion of a dead server is fine.
@@ -91,7 +91,7 @@ public sealed class PolicyActsTests
         Configure(Members([0, 1, 2], 3, 4, 5));
         Show([0, 1, 2, 3, 4, 5]);
         string why = Caught(_tolerance, () => Act(EventAction.Demote, 2, Members([0, 1], 2, 3, 4, 5)));
-        Assert.EndsWith("could lose 1 servers, now 0, and 1 when all is done", why, StringComparison.Ordinal);
+        Assert.EndsWith("was 1, is now 0, and will be 1 after all planned changes", why, StringComparison.Ordinal);
         Configure(Members([0, 1, 2, 3, 4, 5]));
         Act(EventAction.Demote, 2, Members([0, 1, 3, 4, 5], 2));
         Act(EventAction.Demote, 1, Members([0, 3, 4, 5], 1, 2));

@@ -46,9 +46,9 @@ public sealed class PromisesKeptTests
 
     // Goal: a vote, a term or an acknowledged entry that a crash has lost is detected at once, before it causes further harm.
     [Theory]
-    [InlineData(5, "", 9, "a vote for nobody, but had told its vote for id2")]
-    [InlineData(5, "id1", 9, "a vote for id1, but had told its vote for id2")]
-    [InlineData(4, "", 9, "starts in term 4, but had spoken in term 5")]
+    [InlineData(5, "", 9, "a vote for no server, but had announced its vote for id2")]
+    [InlineData(5, "id1", 9, "a vote for id1, but had announced its vote for id2")]
+    [InlineData(4, "", 9, "starts in term 4, but had sent messages in term 5")]
     [InlineData(5, "id2", 8, "a log up to 8, but had acknowledged everything up to 9")]
     public void What_is_gone_after_a_crash_is_seen(ulong term, string vote, ulong last, string expected)
     {

@@ -29,7 +29,7 @@ public sealed class QuietVotesTests
         TrueServer[] servers = [Of(0, "a"), Of(1, ""), Of(2, "a"), Of(3, "")];
         Assert.Empty(OneVoterPerZone.WhyNot(View(servers, Zones, [0, 1, 3])));
         Assert.Equal(
-            "only 1 of the 2 servers vote that have no zone", OneVoterPerZone.WhyNot(View(servers, Zones, [0, 1])));
+            "only 1 of the 2 servers without a zone are voters", OneVoterPerZone.WhyNot(View(servers, Zones, [0, 1])));
         Assert.NotEmpty(OneVoterPerZone.WhyNot(View(servers, AutopilotConfig.Default, [0, 1, 3])));
         Assert.Empty(OneVoterPerZone.WhyNot(View(servers, AutopilotConfig.Default, [0, 1, 2, 3])));
     }

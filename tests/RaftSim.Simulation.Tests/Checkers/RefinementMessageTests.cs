@@ -65,12 +65,13 @@ public sealed class RefinementMessageTests
     public void A_transfer_that_nobody_has_asked_for_is_seen()
     {
         RefinementScene scene = Candidate(1, 3);
-        scene.Objects("but it has not", () => scene.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3, isTransfer: true));
+        scene.Objects("but the leader had not asked it",
+            () => scene.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3, isTransfer: true));
         RefinementScene called = Follower(0, 1, 3);
         called.Hear(RaftMessageKind.Heartbeat, 3);
         called.Hear(RaftMessageKind.TimeoutNow, 3);
         called.Say(term: 4, role: RaftRole.Candidate, vote: "id0");
-        called.Objects("as if nobody had asked", () => called.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3));
+        called.Objects("as a normal candidate", () => called.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3));
     }
 
     // Goal: a server may only send a vote that it gave in an earlier step, so that the vote can be durable (§3.4, figure 3.1).
@@ -79,7 +80,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 3, index: 2, logTerm: 3);
-        scene.Objects("had given it to nobody", () => scene.Send(RaftMessageKind.VoteReply, 3));
+        scene.Objects("had given it to no server", () => scene.Send(RaftMessageKind.VoteReply, 3));
     }
 
     // Goal: a follower must not acknowledge more than this leader has sent, nor more than is durable (§3.5).
@@ -118,7 +119,7 @@ public sealed class RefinementMessageTests
         scene.Objects("which it does not lead", () => scene.Send(kind, 3));
         RefinementScene candidate = Candidate(1, 3);
         candidate.Send(kind, 4);
-        candidate.Objects("speaks as its leader", () => candidate.Hear(RaftMessageKind.VoteReply, 4));
+        candidate.Objects("acts as its leader", () => candidate.Hear(RaftMessageKind.VoteReply, 4));
     }
 
     // Goal: an Append must contain entries of the leader's log, together with the entry that precedes them there (§3.5).
@@ -130,7 +131,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Leader(1, 3);
         LogEntry[] entries = [Entry(previous + 1, term)];
-        scene.Objects($"sends entries behind index {previous}", () => scene.Send(
+        scene.Objects($"sends entries after index {previous}", () => scene.Send(
             RaftMessageKind.Append, 4, index: previous, logTerm: previousTerm, entries: entries));
     }
 
@@ -141,7 +142,7 @@ public sealed class RefinementMessageTests
         RefinementScene scene = Leader(1, 3);
         scene.Send(RaftMessageKind.Append, 4, index: 3, logTerm: 4, entries: [Entry(4, 4)]);
         scene.Send(RaftMessageKind.Append, 4, to: 2, index: 3, logTerm: 4, entries: [Entry(4, 4, "other")]);
-        scene.Objects("sends entries behind index 3", () => scene.Say(append: [Entry(4, 4)]));
+        scene.Objects("sends entries after index 3", () => scene.Say(append: [Entry(4, 4)]));
     }
 
     // Goal: a leader must not report a commit index beyond its own. For a snapshot, the commit index is the end of the
@@ -153,7 +154,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Leader(1, 3);
         scene.Send(kind, 4, index: 2, logTerm: 3, commit: 2);
-        scene.Objects("tells others that index 2 is committed", () => scene.Hear(RaftMessageKind.AppendReply, 4));
+        scene.Objects("reports that index 2 is committed", () => scene.Hear(RaftMessageKind.AppendReply, 4));
     }
 
     // Goal: a heartbeat must not report a commit index beyond the entries that its receiver has acknowledged in this term.
@@ -166,7 +167,7 @@ public sealed class RefinementMessageTests
         scene.Hear(RaftMessageKind.AppendReply, 3, from: 2, index: 3);
         scene.Say(commit: 3);
         scene.Send(RaftMessageKind.Heartbeat, 4, to: 1, commit: 3);
-        scene.Objects("its log matches up to 2", () => scene.Send(RaftMessageKind.Heartbeat, 4, to: 2, commit: 3));
+        scene.Objects("log to match only up to 2", () => scene.Send(RaftMessageKind.Heartbeat, 4, to: 2, commit: 3));
     }
 
     // Goal: a leader that remains in office may only call a server with its whole log to campaign (§3.10). One that
@@ -177,7 +178,7 @@ public sealed class RefinementMessageTests
         RefinementScene scene = Leader(1, 3);
         scene.Hear(RaftMessageKind.AppendReply, 4, index: 2);
         scene.Send(RaftMessageKind.TimeoutNow, 4);
-        scene.Objects("tells id1 to campaign", () => scene.Hear(RaftMessageKind.HeartbeatReply, 4));
+        scene.Objects("asks id1 to campaign", () => scene.Hear(RaftMessageKind.HeartbeatReply, 4));
         RefinementScene leaving = Leader(1, 3);
         leaving.Send(RaftMessageKind.TimeoutNow, 4);
         leaving.Say(role: RaftRole.Follower);

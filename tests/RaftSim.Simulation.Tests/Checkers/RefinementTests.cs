@@ -44,7 +44,7 @@ public sealed class RefinementTests
         }
 
         scene.Hear(RaftMessageKind.PreVoteReply, promised);
-        scene.Objects("no majority has said", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
+        scene.Objects("it won no pre-vote", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
     // Goal: only the leader of the previous term may call a server to campaign (§3.10).
@@ -56,7 +56,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
         scene.Hear(RaftMessageKind.TimeoutNow, term, from);
-        scene.Objects("no leader of the term before", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
+        scene.Objects("no leader of the previous term", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
     // Goal: a server must not campaign if a committed configuration gives it no vote (§4.2.2).
@@ -68,7 +68,7 @@ public sealed class RefinementTests
         RefinementScene scene = new();
         scene.Say(term: 3, configuration: Members([1, 2], 0), append: [Entry(1, 1)], commit: 1, leader: "id1");
         scene.Hear(RaftMessageKind.TimeoutNow, 3);
-        scene.Objects("without a vote in configuration", () => scene.Say(
+        scene.Objects("without being a voter in configuration", () => scene.Say(
             term: isCalled ? 4UL : null,
             role: isCalled ? RaftRole.Candidate : RaftRole.PreCandidate,
             vote: isCalled ? "id0" : ""));
@@ -106,7 +106,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm);
-        scene.Objects("but its own at 2 with term 3", () => scene.Say(term: 4, vote: "id1"));
+        scene.Objects("and its own at 2 with term 3", () => scene.Say(term: 4, vote: "id1"));
     }
 
     // Goal: roles must follow each other as in figure 3.3. A leader must have been a candidate in the same term.
@@ -126,7 +126,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
-        scene.Objects("no leader of that term has spoken", () => scene.Say(role: RaftRole.Follower));
+        scene.Objects("no leader of that term has sent a message", () => scene.Say(role: RaftRole.Follower));
         RefinementScene other = Leader(1, 3);
         other.Objects("asks for pre-votes", () => other.Say(role: RaftRole.PreCandidate));
     }
@@ -202,7 +202,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 2, 2, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, commit: told, entries: [Entry(4, 2)]);
-        scene.Objects($"may do so up to {allowed}", () => scene.Say(commit: commit));
+        scene.Objects($"may do so only up to {allowed}", () => scene.Say(commit: commit));
     }
 
     // Goal: a heartbeat must not commit entries that the follower has not acknowledged to this leader.
@@ -212,7 +212,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 2, logTerm: 2);
         scene.Hear(RaftMessageKind.Heartbeat, 3, commit: 3);
-        scene.Objects("takes index 3 of term 2 for committed", () => scene.Say(commit: 3));
+        scene.Objects("treats index 3 of term 2 as committed", () => scene.Say(commit: 3));
     }
 
     // Goal: a leader may only commit through an entry of its own term (§3.6.2).
@@ -220,7 +220,7 @@ public sealed class RefinementTests
     public void A_leader_that_commits_by_an_older_entry_is_seen()
     {
         RefinementScene scene = Leader(1, 3);
-        scene.Objects("takes index 2 of term 3 for committed", () => scene.Say(commit: 2));
+        scene.Objects("treats index 2 of term 3 as committed", () => scene.Say(commit: 2));
     }
 
     // Goal: a snapshot may replace a log only if a leader has sent it (§5.2).
@@ -290,7 +290,7 @@ public sealed class RefinementTests
         Action step = () => scene.Say(term: 5, append: [Entry(3, 3), First(4, 5)], commit: commit, leader: "id2");
         if (isTooFar)
         {
-            scene.Objects("takes index 4 of term 5 for committed, but may do so up to 3", step);
+            scene.Objects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
         }
         else
         {
@@ -313,7 +313,7 @@ public sealed class RefinementTests
         Action step = () => scene.Say(term: 5, truncateFrom: 4, append: [First(4, 5)], commit: commit, leader: "id2");
         if (isTooFar)
         {
-            scene.Objects("takes index 4 of term 5 for committed, but may do so up to 3", step);
+            scene.Objects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
         }
         else
         {

@@ -93,7 +93,7 @@ public sealed class SettingsHistoryTests
         Answer(GetRaft(), ShowsServers(3, 0, 1, 2));
         Answer(GetRaft(isStale: true), ShowsServers(2, 0, 1));
         Assert.Contains("replaced it", Caught(() => Answer(GetRaft(), ShowsServers(2, 0, 1))), StringComparison.Ordinal);
-        Assert.Contains("stood in no log", Caught(() => Answer(GetRaft(), ShowsServers(3, 0, 1))), StringComparison.Ordinal);
+        Assert.Contains("that no log had", Caught(() => Answer(GetRaft(), ShowsServers(3, 0, 1))), StringComparison.Ordinal);
     }
 
     private static AutopilotConfig Config(ulong number) => AutopilotConfig.Default with { MinQuorum = number };

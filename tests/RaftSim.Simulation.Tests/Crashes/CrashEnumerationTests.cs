@@ -69,7 +69,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
     {
         CrashEnumeration enumeration = LogScenarios.All.First().Enumerate();
         CrashPoint beyond = new(0, 1_000, CrashMoment.Before, SimDiskCrash.LoseAll);
-        Assert.Contains("did not come to the operation", enumeration.Run(beyond)!.ToString(), StringComparison.Ordinal);
+        Assert.Contains("did not reach the operation", enumeration.Run(beyond)!.ToString(), StringComparison.Ordinal);
 
         SimWorld world = new(seed: 1, servers: 1);
         world.RunFor(Duration.Seconds(5));

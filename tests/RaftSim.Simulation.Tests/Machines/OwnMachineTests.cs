@@ -54,10 +54,10 @@ public sealed class OwnMachineTests
 
     // Goal: a command that breaks a rule of workloads is reported with that rule and the seed.
     [Theory]
-    [InlineData("throws", "no command could be made: System.DivideByZeroException")]
-    [InlineData("null", "a command was made that is null")]
-    [InlineData("long", "a command of 1048577 bytes was made: at most 1048576 are allowed")]
-    [InlineData("counts", "a command must follow from its random source alone, but")]
+    [InlineData("throws", "the workload failed to create a command: System.DivideByZeroException")]
+    [InlineData("null", "the workload created a null command")]
+    [InlineData("long", "the workload created a command of 1048577 bytes: at most 1048576 are allowed")]
+    [InlineData("counts", "a command must depend only on its random source, but")]
     public void Commands_that_break_a_rule_are_reported(string how, string words)
     {
         int made = 0;

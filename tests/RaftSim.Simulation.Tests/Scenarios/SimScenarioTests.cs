@@ -47,9 +47,9 @@ public sealed class SimScenarioTests
         Assert.Equal(1, result.Faults[FaultKind.Crash]);
         Assert.Equal(1, result.Faults[FaultKind.Kill]);
         string text = trace.ToString();
-        Assert.Contains("\n4s s2 crashes, as LoseAll has it\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n4s s2 crashes; unsynced data: LoseAll\n", text, StringComparison.Ordinal);
         Assert.Contains("\n12s scenario: at 12s propose s1 \"some words # no comment\"\n", text, StringComparison.Ordinal);
-        Assert.Contains(" to move leadership to s2:4647\n", text, StringComparison.Ordinal);
+        Assert.Contains(": transfer leadership to s2:4647\n", text, StringComparison.Ordinal);
     }
 
     // Goal: a formatted scenario parses back to itself, and both give the same run.
@@ -133,10 +133,10 @@ public sealed class SimScenarioTests
             kind => Assert.Equal(1, result.Faults[kind]));
         Assert.Equal(2, result.Faults[FaultKind.SlowLink]);
         string text = trace.ToString();
-        Assert.Contains("\n6s link s0>s1 is as before\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n9s link s0>s1 is as before\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n11s link s0>s1 is as before\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n13s s0 and s2 reach each other again\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n6s link s0>s1 is back to normal\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n9s link s0>s1 is back to normal\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n11s link s0>s1 is back to normal\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n13s s0 and s2 can reach each other again\n", text, StringComparison.Ordinal);
     }
 
     // Goal: a failed expectation fails the run, and the report names its line.
@@ -144,9 +144,9 @@ public sealed class SimScenarioTests
     [InlineData("at 0s expect leader", "there is no leader")]
     [InlineData("at 2s expect committed 9999", "expect committed 9999: but ")]
     [InlineData("at 5s expect voters 9", "expect voters 9: but there are 3")]
-    [InlineData("at 1s crash s1\nat 2s propose s1 text", "s1 is down and cannot be asked")]
+    [InlineData("at 1s crash s1\nat 2s propose s1 text", "s1 is down and cannot receive requests")]
     [InlineData("at 1s cut-link s0 s0", "s0 has no link to itself")]
-    [InlineData("at 1s partition s0 | s1", "a partition names all of 3 servers, or one side only")]
+    [InlineData("at 1s partition s0 | s1", "a partition must name all 3 servers, or only one side")]
     public void What_was_expected_and_is_not_so_fails_the_run(string lines, string why)
     {
         Violation violation = Assert.IsType<Violation>(SimScenario.Parse(lines).Run().Violation);
@@ -167,7 +167,7 @@ public sealed class SimScenarioTests
     // Goal: an error is reported with its line and column, the value and the rule.
     [Theory]
     [InlineData("seed x", 6, "must be a whole number from 0 to 18446744073709551615")]
-    [InlineData("\nseed 1\nseed 2", 1, "is there twice")]
+    [InlineData("\nseed 1\nseed 2", 1, "appears twice")]
     [InlineData("servers 0", 9, "must be a whole number from 1 to 1000")]
     [InlineData("servers 1001", 9, "must be a whole number from 1 to 1000")]
     [InlineData("faults flood", 8, "'flood' is not a fault: use all, none, or some of drop, ")]
@@ -175,49 +175,50 @@ public sealed class SimScenarioTests
     [InlineData("requests every 0s", 16, "must be a time above 0, such as 50ms")]
     [InlineData("for ever", 5, "must be a time above 0 and up to 8760h, such as 90s or 10m")]
     [InlineData("planned 0s", 9, "must be a time above 0 and up to 8760h, such as 90s or 10m")]
-    [InlineData("only you", 6, "a decision is one of: strike FAULT N at TIME; message FAULT FROM TO N; ")]
-    [InlineData("only strike drop 1 at 1s", 6, "a decision is one of: ")]
-    [InlineData("only message crash s0 s1 1", 6, "a decision is one of: ")]
-    [InlineData("at noon heal", 4, "at is followed by a time, such as 1500ms, and a verb")]
-    [InlineData("at -1s heal", 4, "at is followed by a time, such as 1500ms, and a verb")]
-    [InlineData("at 1s dance", 7, "a verb is one of: crash, kill, ")]
+    [InlineData("only you", 6, "a decision must be one of: strike FAULT N at TIME; message FAULT FROM TO N; ")]
+    [InlineData("only strike drop 1 at 1s", 6, "a decision must be one of: ")]
+    [InlineData("only message crash s0 s1 1", 6, "a decision must be one of: ")]
+    [InlineData("at noon heal", 4, "at must be followed by a time, such as 1500ms, and a verb")]
+    [InlineData("at -1s heal", 4, "at must be followed by a time, such as 1500ms, and a verb")]
+    [InlineData("at 1s dance", 7, "a verb must be one of: crash, kill, ")]
     [InlineData("at 1s crash x1", 13, "'x1' is not a server: use leader, or s0, s1 and so on")]
     [InlineData("at 1s block s0 y", 16, "'y' is not a server: use leader, or s0, s1 and so on")]
-    [InlineData("at 1s crash s1 some", 16, "'some' is not a way to lose what was not synced: use ")]
+    [InlineData("at 1s crash s1 some", 16, "'some' is not a loss mode for unsynced data: use ")]
     [InlineData("at 1s pause s1 0s", 16, "'0s' must be a time above 0, such as 2s")]
-    [InlineData("at 1s slow-disk s1 0", 20, "'0' must be a whole number above 0; 1 is as quick as usual")]
+    [InlineData("at 1s slow-disk s1 0", 20, "'0' must be a whole number above 0; 1 is normal speed")]
     [InlineData("at 1s stall-disk s1 0s", 21, "'0s' must be a time above 0, such as 2s")]
-    [InlineData("at 1s slow-link s0 s1 x", 23, "'x' must be a whole number above 0; 1 is as quick as usual")]
-    [InlineData("at 1s limit-link s0 s1 99", 24, "'99' must be none, or a number of bytes a second from 100 on")]
+    [InlineData("at 1s slow-link s0 s1 x", 23, "'x' must be a whole number above 0; 1 is normal speed")]
+    [InlineData("at 1s limit-link s0 s1 99", 24, "'99' must be none, or at least 100 bytes per second")]
     [InlineData("at 1s partition s0 | s0", 22, "'s0' must be a server that is not on the other side")]
-    [InlineData("at 1s propose leader some words", 7, "a text with blanks stands in quotation marks: propose WHO \"some words\"")]
+    [InlineData("at 1s propose leader some words", 7,
+        "a text with spaces must be in quotation marks: propose WHO \"some words\"")]
     [InlineData("at 1s autopilot s0 Color=red", 20, "'Color=red' is not a setting: use ")]
-    [InlineData("at 1s expect rain", 14, "what can be expected: leader; leader WHO; no-leader; ")]
+    [InlineData("at 1s expect rain", 14, "the conditions are: leader; leader WHO; no-leader; ")]
     [InlineData("at 1s crash s3", 13, "there is no s3: servers are s0 to s2")]
     [InlineData("for 2s\nat 3s heal", 4, "must not be after the end, which is at 2s")]
     [InlineData("only message drop s0 s3 1", 6, "servers are s0 to s2")]
     [InlineData("only blow 1 1 s4 at 2s", 6, "servers are s0 to s2")]
-    [InlineData("hello", 1, "a line is one of: seed N; servers N; ")]
+    [InlineData("hello", 1, "a line must be one of: seed N; servers N; ")]
     [InlineData("swarm 3", 1, "must be: swarm")]
     [InlineData("for 5s\nat 1s pause s1", 7, "must be: pause WHO... TIME")]
     [InlineData("for", 1, "must be: for TIME")]
     [InlineData("version latest", 9, "'latest' must be a version, such as 1.9.0")]
     [InlineData("zone leader s0", 6, "'leader' already means something else: choose another name")]
-    [InlineData("zone east leader", 11, "who that is follows from the seed: name a server, such as s0")]
-    [InlineData("name a s0\nname A s1", 6, "'A' is a name already")]
+    [InlineData("zone east leader", 11, "the seed decides which server that is: name a server, such as s0")]
+    [InlineData("name a s0\nname A s1", 6, "'A' is already a name")]
     [InlineData("name a s0\nat 1s stop s0", 12, "there is no s0: servers are a, s1, s2")]
     [InlineData("zones 2\nat 1s stop z5", 12, "'z5' is not a server: use leader, or s0, s1 and so on, or a zone: z0, z1")]
-    [InlineData("at 1s stop any 4", 16, "the number of any servers must be from 1 to 3")]
-    [InlineData("at 1s stop any", 12, "the number of any servers must be from 1 to 3")]
+    [InlineData("at 1s stop any 4", 16, "the number after 'any' must be from 1 to 3")]
+    [InlineData("at 1s stop any", 12, "the number after 'any' must be from 1 to 3")]
     [InlineData("at 1s stop any-zone", 12, "no server has a redundancy zone")]
     [InlineData("at 1s stop new", 12, "no line adds a server, such as: at 10s add 1")]
     [InlineData("at 1s add 0", 11, "add N [version V] [zone ZONE]: N must be a whole number from 1 to 997")]
     [InlineData("at 1s add 1 version", 13, "add N [version V] [zone ZONE]: V must be a version, such as 1.9.0")]
     [InlineData("at 1s upgrade s1 soon", 18, "'soon' must be a version, such as 1.9.0")]
-    [InlineData("autopilot MinQuorum=many", 11, "'MinQuorum=many': must be a whole number from 0 on")]
-    [InlineData("swarm\nversion 1.2.3", 1, "does not go with swarm, whose seed decides what its servers are")]
-    [InlineData("expect healthy within", 16, "within is followed by a time, such as 30s")]
-    [InlineData("never healthy for", 15, "for is followed by a time, such as 5s: never CONDITION for TIME")]
+    [InlineData("autopilot MinQuorum=many", 11, "'MinQuorum=many': must be a whole number, 0 or more")]
+    [InlineData("swarm\nversion 1.2.3", 1, "cannot be used with swarm, where the seed defines the servers")]
+    [InlineData("expect healthy within", 16, "within must be followed by a time, such as 30s")]
+    [InlineData("never healthy for", 15, "for must be followed by a time, such as 5s: never CONDITION for TIME")]
     [InlineData("seed \uFFFD", 6, "is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8")]
     public void What_is_not_right_is_told_with_its_place(string text, int column, string rule)
     {

@@ -179,7 +179,7 @@ public sealed class ShrinkerTests
         };
         ShrunkRun left = Assert.IsType<ShrunkRun>(new Shrinker(slow) { RunsMax = 60 }.Shrink());
         Assert.Equal("required", left.Result.Violation!.Checker);
-        Assert.Contains(" was asked for, but it was ", left.Result.Violation.Explanation, StringComparison.Ordinal);
+        Assert.Contains(" is required, but the result was ", left.Result.Violation.Explanation, StringComparison.Ordinal);
         Assert.NotEmpty(left.Decisions);
     }
 

@@ -76,7 +76,7 @@ public sealed class ShrunkTestTests
         string script = test.Split("\"\"\"")[1].Replace("\n            ", "\n", StringComparison.Ordinal);
         Assert.Equal(scenario.ToString(), SimScenario.Parse(script).ToString());
         Assert.Contains("""
-                        // The run had options of its own: put in here what was given to the Shrinker.
+                        // The run had custom options: pass the same ones that the Shrinker received.
                         .Run(adjust: TheOptionsOfTheRun)
                         .RequireSuccess();
             """, test, StringComparison.Ordinal);

@@ -17,7 +17,7 @@ public sealed class RunStoryTests
             "s3 and s4 are reported as failed. One more failure would stop the cluster.", StringComparison.Ordinal));
         Assert.Equal((StoryHealth.Unhealthy, 0), (reported.Health, reported.FailureTolerance));
         Assert.Contains(story.Lines, static line => line.Text.Contains("Autopilot removes s3 and s4.", StringComparison.Ordinal));
-        Assert.EndsWith(" leads, 3 vote: s0, s1 and s2.", story.Lines[^1].Text, StringComparison.Ordinal);
+        Assert.EndsWith(" is the leader; 3 voters: s0, s1 and s2.", story.Lines[^1].Text, StringComparison.Ordinal);
         Assert.Equal((StoryHealth.Healthy, 1), (story.Lines[^1].Health, story.Lines[^1].FailureTolerance));
         Assert.Null(story.Result.Violation);
     }
@@ -28,7 +28,7 @@ public sealed class RunStoryTests
     {
         RunStory story = SimScenario.Parse("name db-1 s0\nat 10s stop db-1 s1").Tell(2);
         Assert.Contains("db-1 and s1 stop.", story.Lines[0].Text, StringComparison.Ordinal);
-        Assert.Contains(story.Lines, static line => line.Text.Contains("No server leads.", StringComparison.Ordinal));
+        Assert.Contains(story.Lines, static line => line.Text.Contains("There is no leader.", StringComparison.Ordinal));
         Assert.Equal(StoryHealth.NoLeader, story.Lines[^1].Health);
         Assert.True(story.Leaderless > Duration.Seconds(40));
         Assert.True(story.Standstill > Duration.Seconds(40));

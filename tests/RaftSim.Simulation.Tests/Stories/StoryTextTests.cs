@@ -47,7 +47,7 @@ public sealed class StoryTextTests
         Assert.Equal(
             [
                 "1s s0 and s1 stop.", "3s s1 is unhealthy: 0 entries behind.", "5s s1 is healthy again.",
-                "7s The same 4 times more, until 21s.",
+                "7s This repeats 4 more times, until 21s.",
             ],
             lines);
     }

@@ -96,8 +96,8 @@ public sealed class RunTimesTests
     // Goal: a script can set limits on times. If one is exceeded, the run fails and names it.
     [Theory]
     [InlineData("require failovers max <= 30s\nrequire commands p50 <= 1s", null)]
-    [InlineData("require failovers max <= 1ms", "failovers max <= 1ms was asked for, but it was ")]
-    [InlineData("require standstill max <= 1ms", "standstill max <= 1ms was asked for, but it was ")]
+    [InlineData("require failovers max <= 1ms", "failovers max <= 1ms is required, but the result was ")]
+    [InlineData("require standstill max <= 1ms", "standstill max <= 1ms is required, but the result was ")]
     public void A_scenario_requires_times(string lines, string? breach)
     {
         SimScenario scenario = SimScenario.Parse($"""

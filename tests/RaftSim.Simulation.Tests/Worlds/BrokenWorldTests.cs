@@ -21,12 +21,14 @@ public sealed class BrokenWorldTests
         SimulationResult result = world.Run(Span);
         Violation violation = Assert.IsType<Violation>(result.Violation);
         Assert.Equal("state-machine-safety", violation.Checker);
-        Assert.Contains("another answer", violation.Explanation, StringComparison.Ordinal);
+        Assert.Contains("a different answer", violation.Explanation, StringComparison.Ordinal);
         Assert.Equal(result.Elapsed, violation.Time);
         Assert.True(result.Elapsed < Span);
         Assert.Contains("601", result.ReplayCommand, StringComparison.Ordinal);
         string text = result.ToString();
-        Assert.Contains($"FAILED after {violation.Time}: state-machine-safety", text, StringComparison.Ordinal);
+        string[] verdict = text.Split("FAILED after ")[1].Split(": ");
+        Assert.Equal("state-machine-safety", verdict[1]);
+        Assert.InRange(Duration.Parse(verdict[0]).Nanos, violation.Time.Nanos * 99 / 100, violation.Time.Nanos * 101 / 100);
         Assert.Contains($"replay: {result.ReplayCommand}", text, StringComparison.Ordinal);
 
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(result.RequireSuccess);
@@ -99,7 +101,7 @@ public sealed class BrokenWorldTests
         });
         Violation violation = Assert.IsType<Violation>(world.Run(Span).Violation);
         Assert.Equal("liveness", violation.Checker);
-        Assert.Contains("does not take every server for alive", violation.Explanation, StringComparison.Ordinal);
+        Assert.Contains("does not consider every server alive", violation.Explanation, StringComparison.Ordinal);
     }
 
     // Goal: the same violation ends a script with an exception, and the world cannot continue afterwards.

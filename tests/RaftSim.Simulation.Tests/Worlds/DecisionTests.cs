@@ -93,7 +93,7 @@ public sealed class DecisionTests
         DecisionEntry drop = all.First(entry => entry.Decision.Kind == DecisionKind.Message);
         Assert.Matches(@"^drop of \w+ from s\d to s\d$", drop.Words);
         DecisionEntry request = all.First(entry => entry.Decision.Kind == DecisionKind.Request);
-        Assert.Matches(@"^s\d is asked as request \d+ ", request.Words);
+        Assert.Matches(@"^s\d receives request \d+: ", request.Words);
     }
 
     // Goal: the text of a decision can be parsed back into the same decision, and any other text is rejected.

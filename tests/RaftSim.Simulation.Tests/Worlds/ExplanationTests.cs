@@ -23,10 +23,10 @@ public sealed class ExplanationTests
         ServerId id = world.Status(dead).Self;
         world.Crash(dead);
         AutopilotExplanation hurt = AwaitExplanation(world, asked, now => now.Servers.Any(server =>
-            server.Outlook.StartsWith("is to remove failed server", StringComparison.Ordinal)));
+            server.Outlook.StartsWith("will remove failed server", StringComparison.Ordinal)));
         ServerExplanation failed = hurt.Servers.Single(server => !server.Health.Healthy);
         Assert.Equal((id, $"s{dead}.global"), (failed.Id, failed.Name));
-        Assert.Equal("not alive: membership has it as failed", failed.HealthReason);
+        Assert.Equal("not alive: its member status is failed", failed.HealthReason);
 
         world.Await(() => world.Members() == 4, "the dead server is removed");
         AutopilotExplanation gone = AwaitExplanation(world, asked, now => now.Servers.Count == 4);

@@ -44,7 +44,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
         Assert.InRange(result.MessagesDelivered, 1, result.MessagesSent);
         Assert.True(result.CopiesDelivered > 0);
         Assert.Contains(
-            $"{result.MessagesDelivered} of {result.MessagesSent} messages delivered, and {result.CopiesDelivered} copies\n",
+            $"{result.MessagesDelivered} of {result.MessagesSent} messages delivered, plus {result.CopiesDelivered} duplicates\n",
             result.ToString(),
             StringComparison.Ordinal);
     }

@@ -21,7 +21,7 @@ public sealed class PlantedDefectTests
         world.Crash(0, SimDiskCrash.KeepAll);
         SimDisk disk = world.Servers[0].Disk;
         disk.FlipBit(disk.Files[^1], 0, 0);
-        Assert.StartsWith("server 0 gave up: ", Broken("no-fatal", () =>
+        Assert.StartsWith("server 0 stopped with an error: ", Broken("no-fatal", () =>
         {
             world.Restart(0);
             world.RunFor(Duration.Seconds(5));
@@ -111,7 +111,7 @@ public sealed class PlantedDefectTests
                 Act(i);
             }
         });
-        Assert.Contains("but gone at", why, StringComparison.Ordinal);
+        Assert.Contains("after its last use", why, StringComparison.Ordinal);
 
         void Act(ulong number)
         {
@@ -128,7 +128,7 @@ public sealed class PlantedDefectTests
         int leader = world.AwaitLeader();
         int cut = world.Next(leader);
         world.Isolate(cut);
-        Assert.StartsWith($"no command got through by way of server {cut} within ", Unlively(world), StringComparison.Ordinal);
+        Assert.StartsWith($"no command succeeded through server {cut} within ", Unlively(world), StringComparison.Ordinal);
     }
 
     // Goal: a request that is never answered is detected. Here it was never sent to a server.
@@ -154,7 +154,7 @@ public sealed class PlantedDefectTests
         int wiped = world.Next(leader);
         world.Wipe(wiped);
         world.Restart(wiped);
-        Assert.Contains("not every server knows every server, and no other, as a voter", Unlively(world));
+        Assert.Contains("not every server has exactly the expected servers as voters", Unlively(world));
     }
 
     // Goal: a failed transfer of leadership is detected. Here the request to take over is lost.

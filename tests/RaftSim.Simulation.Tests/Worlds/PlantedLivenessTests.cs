@@ -31,7 +31,7 @@ public sealed class PlantedLivenessTests
         world.RunFor(Duration.Seconds(10));
         world.Restart(gone);
         world.Restart(old);
-        Assert.Contains("the leader does not take every server for alive", Unlively(world), StringComparison.Ordinal);
+        Assert.Contains("the leader does not consider every server alive", Unlively(world), StringComparison.Ordinal);
     }
 
     // Goal: a server that does not catch up is detected. Here it gets heartbeats but no entries.
@@ -44,7 +44,7 @@ public sealed class PlantedLivenessTests
                 && envelope.Message.Raft.Kind is RaftMessageKind.Append or RaftMessageKind.Snapshot
                 ? Verdict.Drop
                 : Verdict.Keep;
-        Assert.Contains("not every server has what is committed", Unlively(world), StringComparison.Ordinal);
+        Assert.Contains("not every server has all committed entries", Unlively(world), StringComparison.Ordinal);
     }
 
     // Creates a calm world of five servers, which are not removed when they are silent. Returns a follower, too.

@@ -81,7 +81,7 @@ public sealed class PolicyWorldTests
         SimWorld world = SimWorld.Swarm(7_207, faults: FaultPlan.None, zones: 2);
         world.Trace = trace;
         world.Run(Duration.Seconds(60)).RequireSuccess();
-        Assert.Contains(" is taken away for good\n", trace.ToString(), StringComparison.Ordinal);
+        Assert.Contains(" is shut down permanently\n", trace.ToString(), StringComparison.Ordinal);
     }
 
     // Goal: if a whole zone fails, a server of another zone takes over its vote, and loses it when the zone returns.

@@ -60,7 +60,7 @@ public sealed class RunRecordTests
         world.Await(() => world.IsUp(3) && world.Node(3).IsStarted, "the newcomer has started");
         Assert.Equal(["not started", "starting", "follower"], States(Read(world).GetProperty("lanes"), 3)[..3]);
         world.Retire(3);
-        Assert.Equal("gone for good", States(Read(world).GetProperty("lanes"), 3)[^1]);
+        Assert.Equal("removed permanently", States(Read(world).GetProperty("lanes"), 3)[^1]);
     }
 
     // Goal: the record contains every message with its times, as many as were sent and delivered, and the cause of each loss.
@@ -145,7 +145,7 @@ public sealed class RunRecordTests
         Assert.Equal(
             world.Requests.Select(request => request.AnsweredAt is { } at ? (at - request.AskedAt).Nanos : -1),
             requests.GetProperty("d").EnumerateArray().Select(one => one.GetInt64()));
-        Assert.Equal("for a command of 3 bytes", TextAt(run, Column(requests, "x")[0]));
+        Assert.Equal("a command of 3 bytes", TextAt(run, Column(requests, "x")[0]));
     }
 
     // Goal: the record contains the actions of scripts, the events of servers, the pauses, and the end of the faults. A
@@ -338,7 +338,7 @@ public sealed class RunRecordTests
     private static string[] States(JsonElement lanes, int server)
     {
         string[] names =
-            ["follower", "pre-candidate", "candidate", "leader", "starting", "down", "not started", "gone for good"];
+            ["follower", "pre-candidate", "candidate", "leader", "starting", "down", "not started", "removed permanently"];
         int[] servers = Column(lanes, "s");
         int[] states = [.. Column(lanes, "state").Where((_, i) => servers[i] == server)];
         return [.. states.Where((state, i) => i == 0 || states[i - 1] != state).Select(state => names[state])];

@@ -89,7 +89,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         SimulationResult result =
             SimWorld.Swarm(2_010, servers: 1, FaultPlan.Of(FaultKind.Crash, FaultKind.Bridge)).Run(Duration.Seconds(20));
         Assert.Equal("never-struck", result.Violation!.Checker);
-        Assert.Equal("bridge was asked for, but never struck within 20s", result.Violation.Explanation);
+        Assert.Equal("bridge was requested, but never occurred within 20s", result.Violation.Explanation);
     }
 
     // Goal: a fault that is requested by name strikes even if the other faults leave hardly any opportunity.
@@ -115,11 +115,11 @@ public sealed class SwarmTests(ITestOutputHelper output)
         string traits = world.Result.Traits;
         Assert.Equal(traits, world.Run(scenario.Duration).RequireSuccess().Traits);
         Assert.True(seen.DropPerMille > 0);
-        Assert.Contains($", of 1000 messages {seen.DropPerMille} lost, 0 twice, ", traits, StringComparison.Ordinal);
-        Assert.Contains($" out of order, {seen.SlowPerMille} held up, ", traits, StringComparison.Ordinal);
-        Assert.Contains($", clocks up to {world.Options.DriftPpmMax} ppm fast or slow, ", traits, StringComparison.Ordinal);
-        Assert.Contains(", wall clocks up to 6h0m0s off, ", traits, StringComparison.Ordinal);
-        Assert.Contains($", syncs from {world.Options.Disk.SyncMin} to ", traits, StringComparison.Ordinal);
+        Assert.Contains($", message faults per 1000 ({seen.DropPerMille} dropped, ", traits, StringComparison.Ordinal);
+        Assert.Contains($" reordered, {seen.SlowPerMille} delayed, ", traits, StringComparison.Ordinal);
+        Assert.Contains($", clock drift up to {world.Options.DriftPpmMax} ppm, ", traits, StringComparison.Ordinal);
+        Assert.Contains(", wall clock skew up to 6h0m0s, ", traits, StringComparison.Ordinal);
+        Assert.Contains($", syncs {world.Options.Disk.SyncMin} to ", traits, StringComparison.Ordinal);
         Assert.Matches(", on average crash every (2|4|8|16)s, ", traits);
     }
 

@@ -13,10 +13,10 @@ internal sealed record EvaluationTable(string Name, string What, Func<Given, Utf
     /// <summary>All tables.</summary>
     public static IReadOnlyList<EvaluationTable> All { get; } =
     [
-        new("next-state", "the whole state that follows from what is known", StateAnswers.NextState),
-        new("stable-promoter", "who is promoted", PromotionAnswers.StablePromoter),
-        new("reconcile", "which calls a round of promotions, demotions and leadership makes", RoundAnswers.Reconcile),
-        new("policy", "what the whole policy wants of a state: zones, replicas, versions", PolicyAnswers.Policy),
+        new("next-state", "the full autopilot state for the given inputs", StateAnswers.NextState),
+        new("stable-promoter", "which servers are promoted", PromotionAnswers.StablePromoter),
+        new("reconcile", "the promotions, demotions and leadership transfer of one round", RoundAnswers.Reconcile),
+        new("policy", "the changes that the full policy requires: zones, replicas, versions", PolicyAnswers.Policy),
         new("prune-dead-servers", "which dead servers a round removes, and how", RoundAnswers.PruneDeadServers),
         new("failure-tolerance", "how many voters may fail", StateAnswers.FailureTolerance),
         new("voter-order", "in which order voters are listed", StateAnswers.VoterOrder),
@@ -31,7 +31,7 @@ internal sealed record EvaluationTable(string Name, string What, Func<Given, Utf
     {
         if (name is null)
         {
-            throw new UsageException($"--table: must be given; there are {Names}");
+            throw new UsageException($"--table: must be given; the tables are {Names}");
         }
 
         return All.FirstOrDefault(table => string.Equals(table.Name, name, StringComparison.Ordinal))

@@ -94,7 +94,7 @@ internal readonly struct Given
     /// <summary>Reads text; returns an empty text if the value is missing.</summary>
     public string Text()
     {
-        if (!Is(JsonValueKind.String, "must be text"))
+        if (!Is(JsonValueKind.String, "must be a string"))
         {
             return "";
         }
@@ -106,12 +106,12 @@ internal readonly struct Given
         catch (InvalidOperationException e)
         {
             // An escape may encode half of a surrogate pair.
-            throw new UsageException(Wrong("must be Unicode text").Message, e);
+            throw new UsageException(Wrong("must be a valid Unicode string").Message, e);
         }
     }
 
     /// <summary>Reads the id of a server, which must not be empty.</summary>
-    public ServerId Id() => Text() is { Length: > 0 } id ? new(id) : throw Wrong("must be the id of a server, not empty");
+    public ServerId Id() => Text() is { Length: > 0 } id ? new(id) : throw Wrong("must be a non-empty server id");
 
     /// <summary>Reads true or false.</summary>
     public bool Flag(bool byDefault = false) => _value.ValueKind switch

@@ -115,7 +115,7 @@ internal sealed partial class HclText
             return _text[match.Index.._at];
         }
 
-        throw Wrong("a value, such as a text in double quotes");
+        throw Wrong("a value, such as a string in double quotes");
     }
 
     // Quotes and line breaks within ${ } do not end a string.

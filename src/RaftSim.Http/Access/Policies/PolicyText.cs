@@ -41,7 +41,7 @@ internal static class PolicyText
             (_, 0) => "must have a name",
             (_, > 1) => $"{Shown(block.Labels[0])} must have only one name, but also has {Shown(block.Labels[1])}",
             (var signs, _) when !IsName(block.Labels[0], signs) =>
-                $"{Shown(block.Labels[0])}: the name must be 1 to {NameLengthMax} letters, digits or signs of \"{signs}\"",
+                $"{Shown(block.Labels[0])}: the name must be 1 to {NameLengthMax} letters, digits or characters from \"{signs}\"",
             _ => isRepeated && !string.Equals(block.Name, kind.Type, StringComparison.Ordinal)
                 ? "must be in lower case when it is repeated"
                 : null,
@@ -57,7 +57,7 @@ internal static class PolicyText
         string policy = "";
         foreach (HclItem item in Named(body, "policy"))
         {
-            policy = item.Value.Text ?? throw new FormatException($"{kind.Type}: policy must be a text");
+            policy = item.Value.Text ?? throw new FormatException($"{kind.Type}: policy must be a string");
         }
 
         if (!kind.Accepts(policy))
@@ -109,7 +109,7 @@ internal static class PolicyText
                 $"{kind.Type}: capability {Shown(wrong)} must be one of {string.Join(", ", kind.Capabilities.Take(6))}"
                 + (kind.Capabilities.Count > 6 ? " or another that Nomad 1.11 knows" : ""));
 
-        FormatException NoList() => new($"{kind.Type}: capabilities must be a list of texts");
+        FormatException NoList() => new($"{kind.Type}: capabilities must be a list of strings");
     }
 
     private static bool IsName(string name, string signs) =>

@@ -1,4 +1,4 @@
-// What an action costs the cluster, said before it is done. Pure functions.
+// What an action costs the cluster, shown before it is done. Pure functions.
 
 import { majorityOf, names, UsualContact, votersOf } from "./verdict.js";
 import { count, millisecondsOf } from "./words.js";
@@ -12,28 +12,28 @@ export function costOfRemoval(now, server) {
   const before = toleranceOf(voters.length, healthyOf(voters)), after = toleranceOf(left.length, healthyOf(left));
   const costs = [];
   if (!server.Votes) {
-    costs.push(`${server.Name} has no vote: the cluster survives as many failures without it.`);
+    costs.push(`${server.Name} is not a voter: removing it does not change the failure tolerance.`);
   } else if (left.length === 0) {
-    costs.push(`${server.Name} has the only vote: it cannot be removed.`);
+    costs.push(`${server.Name} is the only voter: it cannot be removed.`);
   } else if (after < 0) {
-    costs.push(`${server.Name} votes. Without it too few healthy voters are left, and the cluster stops.`);
+    costs.push(`${server.Name} is a voter. Without it too few healthy voters are left, and the cluster stops.`);
   } else {
-    costs.push(`${server.Name} votes. Without it the cluster ${survives(after)}${after === before ? ", as now" : ""}.`);
+    costs.push(`${server.Name} is a voter. Without it the cluster ${survives(after)}${after === before ? ", as before" : ""}.`);
   }
   if (server.Id === now.Leader && left.length > 0) {
-    costs.push(`${server.Name} leads. Writes wait for about a second, until another server leads.`);
+    costs.push(`${server.Name} is the leader. Writes pause for about a second, until another is elected.`);
   }
   if (server.Answers) {
-    costs.push(`${server.Name} is running. Stop it first: if --peers lists it, it comes back without a vote.`);
+    costs.push(`${server.Name} is running. Stop it first: if --peers lists it, it rejoins as a non-voter.`);
   }
   return costs;
 }
 
 export function costOfTransfer(now, server) {
   const leader = now.Servers.find(other => other.Id === now.Leader);
-  const costs = [`Writes wait for a moment, until ${server.Name} leads${leader ? ` in place of ${leader.Name}` : ""}.`];
+  const costs = [`Writes pause briefly while ${server.Name} takes over${leader ? ` from ${leader.Name}` : ""}.`];
   if (server.Healthy === false) {
-    costs.push(`${server.Name} is unhealthy: it may not be able to take over. Then everything stays as it is.`);
+    costs.push(`${server.Name} is unhealthy: it may not be able to take over. In that case nothing changes.`);
   }
   return costs;
 }
@@ -41,14 +41,14 @@ export function costOfTransfer(now, server) {
 export function costOfJoin(now, address) {
   const voters = votersOf(now);
   if (voters.length === 0) {
-    return [`${now.Server} becomes a member of the cluster of ${address}, and takes over its state.`];
+    return [`${now.Server} joins the cluster of ${address} and receives its state.`];
   }
   const healthy = healthyOf(voters), before = toleranceOf(voters.length, healthy);
   const after = toleranceOf(voters.length + 1, healthy + 1);
   return [
-    `The server at ${address} gets a copy of everything, and no vote yet.`,
-    `Autopilot gives it a vote once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}. `
-      + `With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}${after === before ? ", as now" : ""}.`,
+    `The server at ${address} joins as a non-voter and receives a copy of all data.`,
+    `Autopilot promotes it once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}. `
+      + `With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}${after === before ? ", as before" : ""}.`,
   ];
 }
 
@@ -61,14 +61,14 @@ const Switches = {
     "Dead servers stay voters until you remove them. Each one makes the majority harder to reach.",
     "Servers that are dead, now or later, are removed from the cluster."],
   EnableRedundancyZones: [
-    "The spare servers of each zone get a vote. One zone may then hold a majority.",
-    "Only one server of each zone keeps its vote. With fewer than three zones, the failure of one can stop the cluster."],
+    "The spare servers of each zone become voters. One zone may then hold a majority.",
+    "Only one server per zone remains a voter. With fewer than three zones, the failure of one can stop the cluster."],
   DisableUpgradeMigration: [
-    "Once there are enough servers of a newer version, they take over the votes and the leadership.",
-    "Servers of a newer version get votes like all others, and the old ones keep theirs."],
+    "Once there are enough servers of a newer version, they replace the old voters and the leader.",
+    "Servers of a newer version are promoted like any others, and the old ones remain voters."],
   EnableCustomUpgrades: [
-    "Upgrades go by the version of the program again. Votes may move to other servers.",
-    "Upgrades go by the version that each server's tags name. Votes may move to other servers."],
+    "Upgrades use the build version again. The set of voters may change.",
+    "Upgrades use the version in each server's tags. The set of voters may change."],
 };
 
 /** Empty if the change costs nothing: it only makes autopilot a little more patient. */
@@ -76,15 +76,15 @@ export function costOfSettings(now, before, after) {
   const costs = costOfStrictness(now, before, after);
   const [waited, waits] = [before, after].map(settings => millisecondsOf(settings.ServerStabilizationTime));
   if (waits < waited) {
-    costs.push(`A server gets a vote after only ${after.ServerStabilizationTime} of health, even if it fails often.`);
+    costs.push(`A server is promoted after being healthy for only ${after.ServerStabilizationTime}, even if it fails often.`);
   } else if (waits > waited && waits > StabilizationLong) {
-    costs.push(`A new or returning server waits ${after.ServerStabilizationTime} for its vote. Until then it replaces no voter.`);
+    costs.push(`A new or returning server waits ${after.ServerStabilizationTime} to be promoted, even if a voter is down.`);
   }
   const voters = votersOf(now).length, [kept, keeps] = [before, after].map(settings => Number(settings.MinQuorum));
   if (keeps < kept) {
-    costs.push(`Clean-up may leave fewer than ${count(kept, "voter")}, and the cluster then survives fewer failures.`);
+    costs.push(`Cleanup may leave fewer than ${count(kept, "voter")}, and the cluster then survives fewer failures.`);
   } else if (voters > 1 && kept < voters && voters <= keeps) {
-    costs.push(`A dead voter stays in the cluster until more than ${after.MinQuorum} servers vote. Now ${voters} do.`);
+    costs.push(`A dead voter stays in the cluster until there are more than ${after.MinQuorum} voters. There are ${voters} now.`);
   }
   return costs.concat(Object.keys(Switches).filter(name => before[name] !== after[name])
     .map(name => Switches[name][Number(after[name])]));
@@ -96,12 +96,12 @@ function costOfStrictness(now, before, after) {
   if (silence < millisecondsOf(before.LastContactThreshold)) {
     const late = followers.filter(server => server.Contact > silence);
     costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, `
-      + "even if it runs. "
+      + "even if it is running. "
       + (late.length > 0 ? `That would now be true of ${names(late)}.` : `The default is ${UsualContact}ms.`));
   }
   if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {
-    costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind counts as unhealthy, even if it runs.`);
+    costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind is unhealthy, even if it is running.`);
   }
   return costs.length === 0 ? costs : [...costs,
-    "An unhealthy server gets no vote and does not count as a spare, and the health check of the cluster fails."];
+    "An unhealthy server is not promoted, does not count towards the failure tolerance, and fails the cluster's health check."];
 }

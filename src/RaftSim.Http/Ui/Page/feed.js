@@ -23,7 +23,7 @@ export async function ask(method, path, body, signal) {
     const reply = await fetch(path, { method, headers, body, signal, cache: "no-store" });
     return { ok: reply.ok, status: reply.status, text: await reply.text() };
   } catch {
-    return { ok: false, status: 0, text: "This server does not answer. It may have been done: look before you try again." };
+    return { ok: false, status: 0, text: "No response from this server. The action may have succeeded: check before you retry." };
   }
 }
 

@@ -69,8 +69,8 @@ function tick() {
   }
   const verdict = lostAt === null ? judge(now, time()) : {
     tone: "old", act: "Not live", title: `No connection to ${now.Server}`, since: lostAt,
-    detail: `What is shown below is from ${clockText(now.Time, time())}.`,
-    advice: `See whether ${now.Server} runs, or open the page of another server.`,
+    detail: `The data below is from ${clockText(now.Time, time())}.`,
+    advice: `Check that ${now.Server} is running, or open the page of another server.`,
   };
   const since = verdict.since === undefined ? "" : ` for ${spanText(time() - verdict.since)}`;
   byId("verdict").dataset.tone = verdict.tone;
@@ -110,7 +110,7 @@ function askForToken(reason) {
   show(byId("forget"), false);
   say(byId("link"), "no access");
   byId("link").className = "link closed";
-  blame(byId("token"), token() ? `${reason}: this token may not read how the cluster is` : "");
+  blame(byId("token"), token() ? `${reason}: this token may not read the cluster's state` : "");
   setToken("");
   byId("token").value = "";
   byId("token").focus();
@@ -119,7 +119,7 @@ function askForToken(reason) {
       event.preventDefault();
       const secret = byId("token").value.trim();
       const isSecret = /^[\x21-\x7e]+$/.test(secret);
-      if (blame(byId("token"), isSecret ? "" : "Give the secret of a token: letters, digits and signs without spaces")) {
+      if (blame(byId("token"), isSecret ? "" : "Enter a token's secret: letters, digits and symbols, without spaces")) {
         setToken(secret);
         resolve();
       }

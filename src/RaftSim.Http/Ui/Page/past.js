@@ -25,9 +25,9 @@ export function hourText(spans) {
   const lasted = kind => spans.filter(span => span.kind === kind).reduce((sum, span) => sum + span.to - span.from, 0);
   const known = spans.reduce((sum, span) => sum + span.to - span.from, 0) - lasted("unknown");
   if (known <= 0) {
-    return "Nothing is known of the last hour yet.";
+    return "No data for the last hour yet.";
   }
-  const period = known > Hour - 60_000 ? "In the last hour" : `In the ${spanText(known)} that this server knows of`;
+  const period = known > Hour - 60_000 ? "In the last hour" : `In the ${spanText(known)} that this server has observed`;
   const parts = [];
   if (lasted("leaderless") > 0) {
     parts.push(`${spanText(lasted("leaderless"))} without a leader`);
@@ -35,7 +35,7 @@ export function hourText(spans) {
   if (lasted("edge") > 0) {
     parts.push(`${spanText(lasted("edge"))} in which one more failure would have stopped the cluster`);
   }
-  return parts.length === 0 ? `${period}, the cluster could always lose a server.` : `${period}: ${parts.join(", and ")}.`;
+  return parts.length === 0 ? `${period}, the cluster could always survive a failure.` : `${period}: ${parts.join(", and ")}.`;
 }
 
 export function showHour(past, now, seen) {

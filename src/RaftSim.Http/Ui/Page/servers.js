@@ -70,7 +70,7 @@ function offer(button, isOffered) {
 // Without a leader nobody judges health: what this server hears is all there is.
 function fillHealth(row, server, now, time, isKnown) {
   const state = isKnown && server.Healthy !== null ? (server.Healthy ? "healthy" : "unhealthy")
-    : now.Silence ? "not known" : server.Answers ? "answers" : "silent";
+    : now.Silence ? "unknown" : server.Answers ? "reachable" : "unreachable";
   row.state.dataset.state = state;
   say(row.state, isKnown && server.Since !== null ? `${state} for ${spanText(time - server.Since)}` : state);
   say(row.reason, isKnown ? plainText(server.Reason, now.Region) : "");
@@ -107,9 +107,9 @@ function asOfText(now, time, isLost) {
 }
 
 function zonesText(now) {
-  const zones = now.Zones.map(zone => `${zone.Name} may lose ${count(zone.FailureTolerance, "server")}`);
-  return zones.length === 0 ? "" : `Zones: ${listText(zones)}. One after the other, with time for others to take over, `
-    + `${count(now.OptimisticFailureTolerance, "server")} may fail.`;
+  const zones = now.Zones.map(zone => `${zone.Name} can lose ${count(zone.FailureTolerance, "server")}`);
+  return zones.length === 0 ? "" : `Zones: ${listText(zones)}. If spares have time to take over between failures, `
+    + `${count(now.OptimisticFailureTolerance, "server")} can fail.`;
 }
 
 /** Shows all servers. Those that only the lab knows come last. */
@@ -138,7 +138,7 @@ export function showServers(now, time, access, isLost) {
     if (server.IsOutside) {
       say(row.vote, "");
       say(row.state, "not in the cluster");
-      row.state.dataset.state = "not known";
+      row.state.dataset.state = "unknown";
       say(row.outlook, "");
     }
     if (table.children[i + 1] !== row.element) {

@@ -7,14 +7,14 @@ import { confirm } from "./question.js";
 import { whyNoDuration, whyNoNumber } from "./words.js";
 
 const Fields = [
-  ["ServerStabilizationTime", "Healthy for, before a server gets a vote", text => whyNoDuration(text, true)],
-  ["LastContactThreshold", "Longest silence from the leader of a healthy server", text => whyNoDuration(text, false)],
-  ["MaxTrailingLogs", "Most log entries that a healthy server is behind", whyNoNumber],
-  ["MinQuorum", "Clean-up leaves at least so many voters", whyNoNumber],
+  ["ServerStabilizationTime", "Time a server must be healthy before promotion", text => whyNoDuration(text, true)],
+  ["LastContactThreshold", "Maximum time without leader contact", text => whyNoDuration(text, false)],
+  ["MaxTrailingLogs", "Maximum log entries behind the leader", whyNoNumber],
+  ["MinQuorum", "Minimum voters left by cleanup", whyNoNumber],
   ["CleanupDeadServers", "Remove dead servers"],
   ["EnableRedundancyZones", "One voter for each redundancy zone"],
   ["DisableUpgradeMigration", "No automatic upgrades"],
-  ["EnableCustomUpgrades", "Upgrades go by the servers' own versions"],
+  ["EnableCustomUpgrades", "Use custom upgrade versions"],
 ];
 
 // After a change of one's own, until the server tells its index.
@@ -118,7 +118,7 @@ async function write() {
     base = isSame(known, written) ? known : { ...written, ModifyIndex: Unknown };
     tell("Saved.");
   } else if (reply.ok) {
-    tell("Not saved: the settings were changed elsewhere meanwhile. Undo shows them.", true);
+    tell("Not saved: the settings were changed elsewhere. Undo shows the current values.", true);
   } else {
     // The server names the field, or the value.
     const problem = reply.text.replace("Error parsing autopilot config: ", "");
@@ -153,7 +153,7 @@ export function showSettings(now, mayChange) {
   } else if (isNew && !isEdited()) {
     load(settings);
   } else if (isNew) {
-    tell("The settings were changed elsewhere meanwhile. Undo shows them.", true);
+    tell("The settings were changed elsewhere. Undo shows the current values.", true);
   }
   for (const [name, , rule] of Fields) {
     byId(name)[rule ? "readOnly" : "disabled"] = !mayChange;

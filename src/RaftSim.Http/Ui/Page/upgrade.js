@@ -4,11 +4,11 @@ import { byId, say, show } from "./dom.js";
 import { count, listText } from "./words.js";
 
 const Steps = {
-  "await-new-voters": ["waits for more servers of the new version", "Start more servers of the new version."],
-  promoting: ["gives votes to the new servers", "Autopilot goes on by itself."],
-  demoting: ["takes the votes of the old servers", "Autopilot goes on by itself."],
-  "leader-transfer": ["moves leadership to a new server", "Autopilot goes on by itself."],
-  "await-new-servers": ["has moved all votes, and has fewer servers than before", "Start more servers of the new version."],
+  "await-new-voters": ["is waiting for more servers of the new version", "Start more servers of the new version."],
+  promoting: ["is promoting the new servers", "Autopilot continues automatically."],
+  demoting: ["is demoting the old servers", "Autopilot continues automatically."],
+  "leader-transfer": ["is transferring leadership to a new server", "Autopilot continues automatically."],
+  "await-new-servers": ["has replaced all voters, but has fewer servers than before", "Start more servers of the new version."],
   "await-server-removal": ["is done", "Stop and remove the old servers"],
 };
 
@@ -22,7 +22,7 @@ export function showUpgrade(now) {
   const old = [...upgrade.OldVoters, ...upgrade.OldOthers].map(nameOf);
   const done = upgrade.NewVoters.length, left = upgrade.OldVoters.length;
   say(byId("upgrade-text"), `The upgrade to ${upgrade.TargetVersion} ${step[0]}. `
-    + `Votes: ${count(done, "new server")}, ${count(left, "old one")}.`);
+    + `Voters: ${count(done, "new server")}, ${count(left, "old one")}.`);
   byId("upgrade-bar").max = Math.max(1, done + left);
   byId("upgrade-bar").value = done;
   say(byId("upgrade-next"), upgrade.Status === "await-server-removal" ? `${step[1]}: ${listText(old)}.` : step[1]);

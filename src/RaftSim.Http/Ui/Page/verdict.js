@@ -1,8 +1,8 @@
-// What to tell an operator first: whether to act, and why. Pure functions of what the server sent.
+// What an operator needs to know first: whether to act, and why. Pure functions of what the server sent.
 
 import { clockText, count, listText, spanText, plainText } from "./words.js";
 
-// An election takes about a second: nothing to be woken for.
+// An election takes about a second: no reason to alert an operator.
 const ElectionMax = 5_000;
 
 // The leader looks at the cluster every two seconds.
@@ -27,15 +27,15 @@ export function judge(now, time) {
   const witness = now.Servers.find(server => server.Id === now.Id)?.Name ?? now.Server;
   if (now.Silence) {
     return {
-      tone: "old", act: "Look at another server", title: `${now.Server} is not running`,
-      detail: "The other servers may go on without it. What is shown below is what it knew last.",
+      tone: "old", act: "Check another server", title: `${now.Server} is not running`,
+      detail: "The other servers may still be running. The data below is its last known state.",
       advice: `Start ${now.Server} again, or open the page of another server.`,
     };
   }
   if (voters.length === 0) {
     return {
-      tone: "old", act: "Not in use", title: `${now.Server} belongs to no cluster`,
-      detail: "It waits to be let in.", advice: "Join it to a cluster with the form below.",
+      tone: "old", act: "Not in use", title: `${now.Server} is not in a cluster`,
+      detail: "It is waiting to be admitted.", advice: "Join it to a cluster with the form below.",
     };
   }
   return now.Leader ? judgeLed(now, time, voters) : judgeLeaderless(now, time, voters, witness);
@@ -46,19 +46,19 @@ function judgeLeaderless(now, time, voters, witness) {
   const needed = majorityOf(voters.length);
   if (time - now.NoLeaderSince < ElectionMax) {
     return {
-      tone: "warn", act: "Wait a moment", title: "Looking for a leader", detail: "Writes wait for it.", advice: "",
+      tone: "warn", act: "Wait a moment", title: "Electing a leader", detail: "Writes wait until there is one.", advice: "",
     };
   }
   const isCut = heard.length < needed;
   return {
     tone: "bad", act: "Act now", title: "No leader", since: now.NoLeaderSince,
-    detail: `${witness} hears ${heard.length} of ${count(voters.length, "voter")}, and ${needed} are needed to elect a leader. `
+    detail: `${witness} can reach ${heard.length} of ${count(voters.length, "voter")}, and an election needs ${needed}. `
       + (isCut && silent.length >= needed
-        ? `Either the others are down and nothing can be written, or ${witness} is cut off and they go on without it.`
+        ? `Either the others are down and nothing can be written, or ${witness} is cut off and they continue without it.`
         : "Until then nothing can be written."),
     advice: isCut
-      ? `Start ${missingText(silent.map(server => server.Name), needed - heard.length)}, or mend the network.`
-      : "If this lasts, look at the logs of the servers.",
+      ? `Start ${missingText(silent.map(server => server.Name), needed - heard.length)}, or repair the network.`
+      : "If this continues, check the servers' logs.",
   };
 }
 
@@ -71,10 +71,10 @@ function judgeLed(now, time, voters) {
   const leader = now.Servers.find(server => server.Id === now.Leader)?.Name ?? "the leader";
   if (now.KnownAt === null || now.Time - now.KnownAt > WordMax) {
     return {
-      tone: "warn", act: "Wait a moment", title: `${leader} does not say how the cluster is`,
+      tone: "warn", act: "Wait a moment", title: `${leader} is not reporting the cluster's health`,
       detail: now.KnownAt === null
-        ? "It has just begun to lead."
-        : `What is shown below is from ${clockText(now.KnownAt, time)}.`,
+        ? "It has just become the leader."
+        : `The data below is from ${clockText(now.KnownAt, time)}.`,
       advice: "",
     };
   }
@@ -83,38 +83,39 @@ function judgeLed(now, time, voters) {
     + `${plainText(server.Reason, now.Region)}.`).join(" ");
   if (voters.length === 1) {
     return {
-      tone: ill.length > 0 ? "warn" : "good", act: "No spare", title: `${voters[0].Name} works alone`,
-      detail: `It has the only vote: if it fails, the cluster stops. ${illText}`,
-      advice: "For a cluster that survives a failure, let three servers vote.",
+      tone: ill.length > 0 ? "warn" : "good", act: "No redundancy", title: `${voters[0].Name} is the only voter`,
+      detail: `If it fails, the cluster stops. ${illText}`,
+      advice: "To survive a failure, a cluster needs three voters.",
     };
   }
   if (ill.length > 0 && ill.every(server => causeOf(server) === "threshold")) {
     return {
       tone: "warn", act: now.FailureTolerance === 0 ? "Act soon" : "No hurry",
-      title: `${names(ill)} ${ill.length > 1 ? "run, but count" : "runs, but counts"} as unhealthy`,
+      title: `${names(ill)} ${ill.length > 1 ? "are" : "is"} running but unhealthy`,
       detail: illText, advice: adviceFor(ill, now),
     };
   }
   if (now.FailureTolerance === 0) {
     const next = now.Servers.filter(server => !server.Votes && !server.IsReadReplica && server.Healthy)
-      .map(server => `${server.Name} has no vote: ${plainText(server.Outlook, now.Region)}.`).join(" ");
+      .map(server => `${server.Name} is not a voter: ${plainText(server.Outlook, now.Region)}.`).join(" ");
     return {
       tone: "warn", act: "Act soon", title: "One more failure stops the cluster",
-      detail: [illText, goneText(now, time)].filter(Boolean).join(" ") || `${names(voters)} vote, and all of them are needed.`,
+      detail: [illText, goneText(now, time)].filter(Boolean).join(" ") || `${names(voters)} vote, and all are needed.`,
       advice: ill.length > 0 ? adviceFor(ill, now)
-        : next || `Join another server: with ${voters.length + 1} voters one may fail.`,
+        : next || `Join another server: with ${voters.length + 1} voters, one can fail.`,
     };
   }
-  const spare = `${count(now.FailureTolerance, "more server")} may fail, and the cluster goes on.`;
+  const spare = `${count(now.FailureTolerance, "more server")} can fail without stopping the cluster.`;
   return ill.length > 0
     ? { tone: "warn", act: "No hurry", title: `${names(ill)} ${ill.length > 1 ? "are" : "is"} unhealthy`,
         detail: `${illText} ${spare}`, advice: adviceFor(ill.filter(server => causeOf(server) !== "down"), now) }
-    : { tone: "good", act: "Nothing to do", title: "All is well",
-        detail: `${count(now.Servers.length, "server")}, all healthy. ${leader} leads. ${spare.replace("more server", "server")}`,
+    : { tone: "good", act: "Nothing to do", title: "The cluster is healthy",
+        detail: `${count(now.Servers.length, "server")}, all healthy. ${leader} is the leader. `
+          + spare.replace("more server", "server"),
         advice: "" };
 }
 
-// The leader's word counts first: this server may not hear one that the leader hears.
+// The leader's report takes precedence: it may reach a server that this server cannot reach.
 function causeOf(server) {
   if (server.Cause === "LastContactTooOld") {
     return server.Contact <= UsualContact ? "threshold" : "slow";
@@ -128,11 +129,11 @@ function causeOf(server) {
 const Advice = {
   down: who => `Bring ${who} back, or join another server.`,
   threshold: (who, settings) => `LastContactThreshold ${settings?.LastContactThreshold} is too short for ${who}: `
-    + `raise the longest silence in the settings below. The default is ${UsualContact}ms.`,
-  slow: who => `Look at the network between the leader and ${who}, and at the load of these machines.`,
-  behind: (who, settings) => `Let ${who} catch up. If that does not happen, look at disk and network, `
+    + `raise it in the settings below. The default is ${UsualContact}ms.`,
+  slow: who => `Check the network between the leader and ${who}, and the load on these machines.`,
+  behind: (who, settings) => `Let ${who} catch up. If that does not happen, check the disk and the network, `
     + `or raise MaxTrailingLogs from ${settings?.MaxTrailingLogs}.`,
-  other: who => `If this lasts, look at the log of ${who}.`,
+  other: who => `If this continues, check the log of ${who}.`,
 };
 
 // One sentence for each cause.

@@ -2,7 +2,7 @@
 
 const Units = [["day", 86_400], ["h", 3_600], ["min", 60], ["s", 1]];
 
-/** A span of milliseconds, as exact as it is of use: 34 s, 4 min, 1 h 5 min, 3 days. */
+/** A span of milliseconds, rounded for reading: 34 s, 4 min, 1 h 5 min, 3 days. */
 export function spanText(milliseconds) {
   const seconds = Math.max(0, Math.round(milliseconds / 1_000));
   const [unit, size] = Units.find(([, least]) => seconds >= least) ?? ["s", 1];
@@ -26,9 +26,8 @@ export const count = (number, one, many = `${one}s`) => `${number === 0 ? "no" :
 export const listText = (names, last = "and") =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} ${last} ${names.at(-1)}`;
 
-/** A text of autopilot, easier to read: without the region, which all names share, and without parts of a millisecond. */
-export const plainText = (text, region) =>
-  text.replaceAll(`.${region}`, "").replace(/(\d+)\.\d+ms/g, "$1ms");
+/** A text from autopilot without the region, which all names share. */
+export const plainText = (text, region) => text.replaceAll(`.${region}`, "");
 
 const Milliseconds = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
@@ -39,7 +38,7 @@ export const millisecondsOf = text => [...text.matchAll(/([\d.]+)([^\d.]+)/g)]
 /** What is wrong with a duration as Go writes it; empty if nothing is. */
 export function whyNoDuration(text, mayBeZero) {
   if (text === "") {
-    return "Give a duration such as 200ms, 10s or 1m30s";
+    return "Enter a duration such as 200ms, 10s or 1m30s";
   }
   const isDuration = /^\+?((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+$/.test(text) || text === "0";
   if (!isDuration) {
@@ -51,16 +50,16 @@ export function whyNoDuration(text, mayBeZero) {
 /** What is wrong with a whole number; empty if nothing is. */
 export function whyNoNumber(text) {
   if (text === "") {
-    return "Give a whole number from 0 on";
+    return "Enter a whole number, 0 or more";
   }
   const isNumber = /^\d{1,20}$/.test(text) && BigInt(text) < 2n ** 64n;
-  return isNumber ? "" : `"${text}" is not a whole number from 0 on`;
+  return isNumber ? "" : `"${text}" is not a whole number, 0 or more`;
 }
 
 /** What is wrong with an address; empty if nothing is. */
 export function whyNoAddress(text) {
   if (text === "") {
-    return "Give an address and port such as 10.0.0.4:4647";
+    return "Enter an address and port such as 10.0.0.4:4647";
   }
   const port = Number(/^(?:\[[\da-f:.]+\]|[^\s:/[\]]+):(\d{1,5})$/i.exec(text)?.[1] ?? 0);
   return port > 0 && port < 65_536 ? "" : `"${text}" is not an address and port such as 10.0.0.4:4647`;

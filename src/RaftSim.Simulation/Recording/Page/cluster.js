@@ -1,6 +1,6 @@
 // The cluster as the leader of the newest term sees it: its health, how many servers may fail, who is in it, and who has a vote.
 
-const MemberWords = ["is added with a vote", "is added without a vote", "gets a vote", "loses its vote", "is removed"];
+const MemberWords = ["is added as a voter", "is added as a non-voter", "is promoted", "is demoted", "is removed"];
 const memberLists = new Map();
 
 // The members that a text names, by server: "0v1v2v!3n" has three voters, the last of them unhealthy, and one without a vote.
@@ -53,20 +53,20 @@ function clusterText(i) {
   const c = run.cluster;
   if (i < 0 || c.leader[i] < 0) return "no leader";
   const count = c.tolerance[i];
-  if (count < 0) return "not looked at yet";
-  return `${c.healthy[i] ? "healthy" : "unhealthy"}, ${count === 0 ? "none" : count} may fail`;
+  if (count < 0) return "not checked yet";
+  return `${c.healthy[i] ? "healthy" : "unhealthy"}, ${count === 0 ? "none" : count} can fail`;
 }
 
 function describeCluster(target) {
   const c = run.cluster, i = target.item;
   const fields = [["since", timeText(c.t[i])]];
   if (c.leader[i] < 0) return ["The cluster has no leader", fields];
-  if (c.tolerance[i] < 0) return ["Autopilot has not looked at the cluster yet", [...fields, ["leader", nameOf(c.leader[i])]]];
+  if (c.tolerance[i] < 0) return ["Autopilot has not checked the cluster yet", [...fields, ["leader", nameOf(c.leader[i])]]];
   const members = Array.from(membersIn(c.members[i]));
   const named = isMeant => members.filter(([, member]) => isMeant(member)).map(([server]) => nameOf(server)).join(", ") || "none";
   fields.push(["leader", nameOf(c.leader[i])], ["voters", named(member => member.hasVote)]);
-  fields.push(["without a vote", named(member => !member.hasVote)], ["unhealthy", named(member => !member.isHealthy)]);
-  fields.push(["may fail", c.tolerance[i]]);
+  fields.push(["non-voters", named(member => !member.hasVote)], ["unhealthy", named(member => !member.isHealthy)]);
+  fields.push(["failure tolerance", c.tolerance[i]]);
   return [`The cluster is ${c.healthy[i] ? "healthy" : "unhealthy"}`, fields];
 }
 

@@ -3,7 +3,7 @@
 // since the start of the world.
 
 const byId = id => document.getElementById(id);
-const States = ["follower", "pre-candidate", "candidate", "leader", "starting", "down", "not started", "gone for good"];
+const States = ["follower", "pre-candidate", "candidate", "leader", "starting", "down", "not started", "removed permanently"];
 const Outcomes = ["no answer yet", "acknowledged", "answered", "refused", "unknown", "lost: the server stopped"];
 const Groups = ["votes", "appends", "heartbeats", "snapshots", "other"];
 const Arrived = 0, Lost = 1, UnderWay = 2;

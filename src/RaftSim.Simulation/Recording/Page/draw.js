@@ -183,7 +183,7 @@ function drawNames(pen) {
     const member = memberAt(lane.server, focus());
     pen.fillStyle = colours.dim;
     if (focus() >= membership.known && !member?.hasVote && size.lane > 40) {
-      pen.fillText(member ? "no vote" : "no member", 6, y + 13);
+      pen.fillText(member ? "non-voter" : "not a member", 6, y + 13);
     }
     pen.fillStyle = colours.rule;
     pen.fillRect(0, laneTop(lane.server) + size.lane - 0.5, size.width, 0.5);

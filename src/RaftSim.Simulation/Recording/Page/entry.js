@@ -75,8 +75,8 @@ function showEntry(index) {
   }
   const fields = [];
   const i = life.request, by = `${timeText(life.proposed)} by ${nameOf(life.leader)} in term ${life.term}`;
-  if (i >= 0) fields.push(["asked", `${timeText(r.t[i])}, request ${r.id[i]} to ${nameOf(r.server[i])}`]);
-  fields.push(["■ proposed", life.leader < 0 ? "not known" : by]);
+  if (i >= 0) fields.push(["requested", `${timeText(r.t[i])}, request ${r.id[i]} to ${nameOf(r.server[i])}`]);
+  fields.push(["■ proposed", life.leader < 0 ? "unknown" : by]);
   if (i >= 0) fields.push(["acknowledged", timeText(r.end[i])]);
   fillDetails(`Entry ${index}`, fields);
   const table = document.createElement("table"), head = table.createTHead().insertRow();

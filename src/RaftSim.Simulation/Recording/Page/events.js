@@ -48,7 +48,7 @@ function namesIn(text) {
   };
 }
 
-// The events that the broken promise names: when its servers came to its terms, and when they stored and committed its entries.
+// The events that the violation names: when its servers came to its terms, and when they stored and committed its entries.
 // If it names only servers: what they did last.
 function findNamed() {
   const marked = new Set();

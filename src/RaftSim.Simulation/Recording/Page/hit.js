@@ -87,8 +87,8 @@ function describe(target) {
 function describeMessage(i) {
   const m = run.messages, fields = [["sent", timeText(m.t[i])]];
   if (m.fate[i] !== UnderWay) fields.push([m.fate[i] === Lost ? "lost" : "arrives", timeText(m.end[i])]);
-  fields.push(["fate", fateText(i)]);
-  if (m.text[i] >= 0) fields.push(["says", textAt(m.text[i])]);
+  fields.push(["outcome", fateText(i)]);
+  if (m.text[i] >= 0) fields.push(["content", textAt(m.text[i])]);
   if (m.term[i] > 0) fields.push(["term", m.term[i]]);
   if (m.index[i] > 0 || m.logTerm[i] > 0) fields.push(["index", placeText(m.index[i], m.logTerm[i])]);
   if (m.commit[i] > 0) fields.push(["commit", m.commit[i]]);
@@ -102,12 +102,12 @@ function describeStrike(i) {
   if (s.end[i] > s.t[i]) fields.push(["until", `${timeText(s.end[i])}, for ${timeText(s.end[i] - s.t[i])}`]);
   for (const note of s.notes[i].slice(0, 12)) fields.push([timeText(run.notes.t[note]), textAt(run.notes.text[note])]);
   if (s.notes[i].length > 12) fields.push(["…", `${s.notes[i].length - 12} more`]);
-  if (s.notes[i].length === 0) fields.push(["effect", "none that was told"]);
+  if (s.notes[i].length === 0) fields.push(["effect", "none reported"]);
   return [strikeText(i), fields];
 }
 
 function describeRequest(i) {
-  const r = run.requests, fields = [["asked", timeText(r.t[i])], ["for", textAt(r.text[i]) || "?"]];
+  const r = run.requests, fields = [["sent", timeText(r.t[i])], ["request", textAt(r.text[i]) || "?"]];
   if (!Number.isNaN(r.end[i])) fields.push(["answered", `${timeText(r.end[i])}, after ${timeText(r.end[i] - r.t[i])}`]);
   fields.push(["outcome", Outcomes[r.outcome[i]]]);
   if (r.reply[i] >= 0) fields.push(["answer", textAt(r.reply[i])]);
@@ -169,7 +169,7 @@ function entryButton(index) {
   button.type = "button";
   button.className = "entry";
   button.textContent = String(index);
-  button.title = `the life of entry ${index}`;
+  button.title = `the history of entry ${index}`;
   button.dataset.entry = index;
   return button;
 }

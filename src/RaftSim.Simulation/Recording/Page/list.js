@@ -60,7 +60,7 @@ function drawStanding(time) {
       : [`${c.term[i]}`, ...[c.last[i], c.durable[i], c.commit[i]].map(index => index > 0 ? entryButton(index) : "0")];
     const member = memberAt(lane.server, time);
     const health = !member || member.isHealthy ? "" : ", unhealthy";
-    const vote = time < membership.known ? "" : member ? (member.hasVote ? "yes" : "no") + health : "no member";
+    const vote = time < membership.known ? "" : member ? (member.hasVote ? "yes" : "no") + health : "not a member";
     for (const value of [nameOf(lane.server), i < 0 ? "" : States[c.state[i]] + paused, vote, ...values]) {
       row.insertCell().append(value);
     }
@@ -83,7 +83,7 @@ function step(direction) {
   }
 }
 
-// Goes on from the cursor, and from the other end when there is none; all words must be in the text. Hidden ones count, too.
+// Goes on from the cursor, and search wrapped around when there is none; all words must be in the text. Hidden ones count, too.
 function find(text, direction) {
   words.value = text;
   const wanted = text.toLowerCase().split(/\s+/).filter(word => word.length > 0);
@@ -94,7 +94,7 @@ function find(text, direction) {
     const told = eventText(i).toLowerCase();
     if (wanted.every(word => told.includes(word))) {
       const isRound = direction > 0 ? at + n >= events.count : at - n < 0;
-      found.textContent = `at ${tidy(timeText(events.t[i]))}${isRound ? ", from the other end" : ""}`;
+      found.textContent = `at ${tidy(timeText(events.t[i]))}${isRound ? ", search wrapped around" : ""}`;
       return choose(i);
     }
   }

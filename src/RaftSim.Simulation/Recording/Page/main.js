@@ -4,16 +4,16 @@ function fillHead() {
   const verdict = byId("verdict");
   verdict.textContent = tidy(run.violation
     ? `after ${timeText(run.violation.at)}: ${run.violation.checker}: ${run.violation.text}`
-    : `${run.isWhole ? "" : "interrupted: "}no promise was broken in ${roughTime(run.end, 1e8)} with ${run.servers} `
+    : `${run.isWhole ? "" : "interrupted: "}no violations in ${roughTime(run.end, 1e8)} with ${run.servers} `
       + `server${run.servers === 1 ? "" : "s"}`);
-  byId("result").textContent = run.violation ? "FAILED" : run.isWhole ? "passed" : "not whole";
+  byId("result").textContent = run.violation ? "FAILED" : run.isWhole ? "passed" : "incomplete";
   byId("result").classList.toggle("failed", run.violation !== null);
   verdict.classList.toggle("failed", run.violation !== null);
-  byId("outcome").textContent = `${run.outcome}\nmade of: ${run.traits}\ntrace ${run.hash}`;
+  byId("outcome").textContent = `${run.outcome}\nsetup: ${run.traits}\ntrace ${run.hash}`;
   byId("replay").textContent = run.replay;
   byId("to-violation").hidden = run.violation === null;
   byId("cut").hidden = run.from === 0;
-  byId("cut").textContent = `Only what happened from ${timeText(run.from)} on is here: what was before it is left out.`;
+  byId("cut").textContent = `This page starts at ${timeText(run.from)}: earlier events are omitted.`;
 }
 
 function addBox(parent, text, colour, isOn, set) {
@@ -37,7 +37,7 @@ function addBox(parent, text, colour, isOn, set) {
 
 function fillFilters() {
   Groups.forEach((group, i) => addBox(byId("groups"), group, group, view.groups[i], on => view.groups[i] = on));
-  addBox(byId("groups"), "only lost ones", "lost", view.lostOnly, on => view.lostOnly = on);
+  addBox(byId("groups"), "lost only", "lost", view.lostOnly, on => view.lostOnly = on);
   for (const { server } of lanes) {
     addBox(byId("servers"), nameOf(server), "", view.servers[server], on => view.servers[server] = on);
   }
@@ -50,11 +50,11 @@ function fillLegend() {
       pen.fillRect(0, 1, 22, 10);
     }]),
     ["down", pen => hatch(pen, 0, 1, 22, 10, colours.down, 7)],
-    ["has a vote", pen => {
+    ["voter", pen => {
       pen.strokeStyle = colours.good;
       drawVote(pen, 0, 22, 6, true);
     }],
-    ["has none", pen => {
+    ["non-voter", pen => {
       pen.strokeStyle = colours.good;
       drawVote(pen, 0, 22, 6, false);
     }],
@@ -74,7 +74,7 @@ function fillLegend() {
       pen.lineWidth = 2;
       pen.stroke(path);
     }],
-    ["asked", pen => {
+    ["request", pen => {
       pen.strokeStyle = colours.good;
       drawAsked(pen, 11, 6);
     }],

@@ -22,7 +22,7 @@ function shownText() {
   const count = drawn.inView.toLocaleString("en");
   if (drawn.inView === 0) return "no messages in view";
   if (drawn.items.length === 0 && drawn.inView > ThinnedMax) return `${count} messages in view are hidden: zoom in to see them`;
-  return drawn.every === 1 ? `${count} messages in view` : `1 of ${drawn.every} of ${count} messages is drawn: zoom in for all`;
+  return drawn.every === 1 ? `${count} messages in view` : `showing 1 in ${drawn.every} of ${count} messages: zoom in for all`;
 }
 
 // Where the line of a message begins and ends. What is lost ends on its way.

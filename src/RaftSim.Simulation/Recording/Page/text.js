@@ -23,13 +23,13 @@ function tidy(text) {
   });
 }
 
-// The same, no finer than what can be seen at a scale of so many nanoseconds a pixel.
+// The same, no finer than what can be seen at the given scale, in nanoseconds per pixel.
 function roughTime(nanos, scale) {
   const step = 10 ** Math.max(0, Math.floor(Math.log10(Math.max(scale, 1))));
   return timeText(Math.round(nanos / step) * step);
 }
 
-// NaN for what is no time.
+// Returns NaN if the text is not a time.
 function readTime(text) {
   const units = { ns: 1, us: 1e3, "µs": 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3600e9 };
   let sum = 0, rest = text.trim();
@@ -63,7 +63,7 @@ function messageFields(i) {
 
 function fateText(i) {
   const m = run.messages, why = textAt(m.why[i]);
-  if (m.fate[i] === UnderWay) return "still under way at the end";
+  if (m.fate[i] === UnderWay) return "still in flight at the end";
   const took = m.end[i] > m.t[i] ? ` after ${timeText(m.end[i] - m.t[i])}` : "";
   if (m.fate[i] === Lost) return (why || "is lost") + took;
   return (why || "arrives") + took;
@@ -88,7 +88,7 @@ const strikeText = i => `${textAt(run.strikes.name[i])} strikes, no. ${run.strik
 
 function requestText(i) {
   const r = run.requests;
-  return `${nameOf(r.server[i])} is asked as request ${r.id[i]} ${textAt(r.text[i])}`;
+  return `${nameOf(r.server[i])} receives request ${r.id[i]}: ${textAt(r.text[i])}`;
 }
 
 function answerText(i) {

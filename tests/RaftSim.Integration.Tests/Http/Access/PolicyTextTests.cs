@@ -175,7 +175,7 @@ public sealed class PolicyTextTests
     [Theory]
     [InlineData("\uFEFFoperator {}", "byte order mark")]
     [InlineData("o\0p\0", "save it as UTF-8")]
-    [InlineData("operator {\n policy = “read” }", "line 2: expected a value, such as a text in double quotes, found U+201C")]
+    [InlineData("operator {\n policy = “read” }", "line 2: expected a value, such as a string in double quotes, found U+201C")]
     [InlineData("operator \"x\" {}", "operator must have no name, but has \"x\"")]
     [InlineData("namespace a { policy = \"raed\" }", "namespace: policy \"raed\" must be read, write or deny")]
     [InlineData("{\"node\":\n{\"policy\" \"read\"}}", "line 2, column 11: expected JSON")]

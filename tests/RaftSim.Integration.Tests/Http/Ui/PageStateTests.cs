@@ -62,7 +62,7 @@ public sealed class PageStateTests
         JsonNode past = (await ReadAsync(api))["Past"]!;
         Assert.Equal(["led", "leaderless", "led"], past["States"]!.AsArray().Select(state => (string)state!["State"]!));
         string[] events = [.. past["Events"]!.AsArray().Select(happened => (string)happened!["Text"]!)];
-        Assert.Contains("s1.global hears no leader", events);
+        Assert.Contains("s1.global has no contact with a leader", events);
         Assert.Contains("s3 is no longer in the cluster", events);
     }
 
