@@ -26,7 +26,7 @@ async function withLab(use, ...options) {
   }
 }
 
-test("The page of a killed server goes on, and starts it again", () => withLab(url => withPage(url, Looks.phone, async page => {
+test("The page of a killed server works, and can restart it", () => withLab(url => withPage(url, Looks.phone, async page => {
   const button = name => page.getByRole("button", { name, exact: true });
   await button("Kill s1").click();
   await button("Start s1").waitFor();
@@ -43,7 +43,7 @@ test("The page of a killed server goes on, and starts it again", () => withLab(u
   assert.equal(await page.textContent("#lab-error"), "");
 })));
 
-test("Over HTTPS the page takes a token, is live, and leads to the other servers", async () => {
+test("Over HTTPS the page accepts a token, is live, and links to the other servers", async () => {
   const file = join(folder, "secure.json");
   await writeFile(file, JSON.stringify({ Tokens: [{ Name: "admin", Secret: "admin-admin-admin-admin", Type: "management" }] }));
   const look = { ...Looks.light, ignoreHTTPSErrors: true };

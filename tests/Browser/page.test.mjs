@@ -15,7 +15,7 @@ const says = (page, id, text) => page.waitForFunction(
   ([place, part]) => document.getElementById(place).textContent.includes(part), [id, text], { timeout: 60_000 });
 const row = (page, name) => page.getByRole("row").filter({ has: page.getByText(name, { exact: true }) });
 
-test("A cluster that loses its servers says so, without errors and barriers", () => withCluster(3, async servers => {
+test("The page reports lost servers, without errors or accessibility problems", () => withCluster(3, async servers => {
   for (const look of Object.values(Looks)) {
     await open(servers[0], look, async page => {
       await says(page, "headline", "The cluster is healthy");
@@ -41,7 +41,7 @@ test("A cluster that loses its servers says so, without errors and barriers", ()
   });
 }, "--cleanup-dead-servers", "false"));
 
-test("Nonsense in a form is blamed beside its field and changes nothing", () => withCluster(3, async servers => {
+test("Invalid input is reported beside its field and changes nothing", () => withCluster(3, async servers => {
   const before = await settingsOf(servers[0]);
   await open(servers[0], Looks.phone, async page => {
     for (const [name, value, rule] of [
@@ -64,7 +64,7 @@ test("Nonsense in a form is blamed beside its field and changes nothing", () => 
   });
 }));
 
-test("Settings are saved, and never over a change of somebody else", () => withCluster(1, async ([server]) => {
+test("Settings are saved, but never overwrite a concurrent change", () => withCluster(1, async ([server]) => {
   await open(server, Looks.light, async page => {
     // A number that JavaScript cannot hold stays as it is.
     await page.fill("#MaxTrailingLogs", "18446744073709551615");
@@ -77,7 +77,7 @@ test("Settings are saved, and never over a change of somebody else", () => withC
       await route.fulfill({ response });
     }, { times: 1 });
     await page.click("#save");
-    await says(page, "settings-told", "Saved.");
+    await says(page, "settings-result", "Saved.");
     const text = await (await fetch(`${server.url}/v1/operator/autopilot/configuration`)).text();
     assert.match(text, /"ServerStabilizationTime":"12s".*"MaxTrailingLogs":18446744073709551615,/);
 
@@ -85,14 +85,14 @@ test("Settings are saved, and never over a change of somebody else", () => withC
     await page.waitForSelector("#save:enabled");
     await fetch(`${server.url}/v1/operator/autopilot/configuration`, { method: "PUT", body: "{\"MinQuorum\":5}" });
     await page.click("#save");
-    await says(page, "settings-told", "Not saved: the settings were changed elsewhere");
+    await says(page, "settings-result", "Not saved: the settings were changed elsewhere");
     assert.equal((await settingsOf(server)).MinQuorum, 5);
     await page.click("#undo");
     await page.waitForFunction(() => document.getElementById("MinQuorum").value === "5");
   });
 }));
 
-test("A strict setting is saved after its cost was said, and the advice names it", () => withCluster(3, async servers => {
+test("A strict setting is saved after its cost was shown, and the advice names it", () => withCluster(3, async servers => {
   await open(servers[0], Looks.light, async page => {
     await says(page, "act", "Nothing to do");
     await page.fill("#LastContactThreshold", "1us");
@@ -103,13 +103,13 @@ test("A strict setting is saved after its cost was said, and the advice names it
 
     await page.click("#save");
     await page.click("#question-yes");
-    await says(page, "settings-told", "Saved.");
+    await says(page, "settings-result", "Saved.");
     await says(page, "headline", "are running but unhealthy");
     await says(page, "advice", "LastContactThreshold 1µs is too short");
   });
 }));
 
-test("Leadership moves by keyboard, after its cost was said", () => withCluster(3, async servers => {
+test("Leadership moves by keyboard, after its cost was shown", () => withCluster(3, async servers => {
   await open(servers[0], Looks.light, async page => {
     const other = page.getByRole("button", { name: /^Make leader: / }).first();
     const name = (await other.getAttribute("aria-label")).split(": ")[1];
@@ -143,7 +143,7 @@ test("A removal states its cost and is carried out", () => withCluster(3, async 
   });
 }, "--cleanup-dead-servers", "false"));
 
-test("A token is asked for, kept in the tab alone, and hides what it does not allow", async () => {
+test("The page asks for a token, keeps it in the tab only, and hides forbidden actions", async () => {
   const file = join(folder, "tokens.json");
   await writeFile(file, JSON.stringify({
     Policies: { board: "operator { policy = \"read\" }" },
@@ -167,7 +167,7 @@ test("A token is asked for, kept in the tab alone, and hides what it does not al
   }, /status of 403/), "--acl-file", file);
 });
 
-test("A page in the background holds no connection, and is live again when it is seen", () => withCluster(1, ([server]) =>
+test("A page in the background holds no connection, and is live again when it is visible", () => withCluster(1, ([server]) =>
   open(server, Looks.light, async page => {
     for (const [isHidden, form] of [[true, "application/json"], [false, "text/event-stream"]]) {
       const asked = page.waitForRequest(request => request.url().endsWith("/ui/state") && request.headers().accept === form);
@@ -180,7 +180,7 @@ test("A page in the background holds no connection, and is live again when it is
     }
   })));
 
-test("What a server is called is shown as text", () => withCluster(1, ([server]) => open(server, Looks.light, async page => {
+test("A server's name is shown as text", () => withCluster(1, ([server]) => open(server, Looks.light, async page => {
   await page.getByText("<b>zone</b>", { exact: true }).waitFor();
   assert.equal(await page.locator("b").count(), 0);
 }), "--enable-redundancy-zones", "--redundancy-zone", "<b>zone</b>"));

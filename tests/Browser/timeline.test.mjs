@@ -23,7 +23,7 @@ const chosen = page => page.locator("#rows tr.chosen");
 const isChecked = (page, name) => page.getByRole("checkbox", { name, exact: true }).isChecked();
 
 for (const [name, look] of Object.entries(Looks)) {
-  test(`A run is shown without errors, requests and barriers: ${name}`, () => withPage(run, look, async page => {
+  test(`A run is shown without errors, requests or accessibility problems: ${name}`, () => withPage(run, look, async page => {
     assert.match(await page.locator(".verdict").textContent(), /^passed no violations/);
     await checkAccess(page);
     await checkWidth(page);
@@ -38,7 +38,7 @@ test("A run that passes opens at its first fault, without heartbeats", () => wit
   for (const time of times) assert.match(time, /^\d+(\.\d{1,4})?(µs|ms|s)$/);
 }));
 
-test("A run that fails opens at the broken promise", () => withPage(failed, Looks.dark, async page => {
+test("A run that fails opens at the violation", () => withPage(failed, Looks.dark, async page => {
   assert.match(await page.locator(".verdict").textContent(), /^FAILED after 5s: scenario: expect voters 5: but there are 3/);
   assert.match(await chosen(page).textContent(), /FAILED scenario/);
   await checkAccess(page);
@@ -50,7 +50,7 @@ test("The cluster's health follows the loss of a server", () => withPage(failed,
   assert.match(await page.locator("#standing").textContent(), /yes, unhealthy/);
 }));
 
-test("A log index leads to the life of its entry", () => withPage(`${run}#t=24s&span=1s`, Looks.light, async page => {
+test("A log index leads to the history of its entry", () => withPage(`${run}#t=24s&span=1s`, Looks.light, async page => {
   await page.keyboard.press("/");
   await page.keyboard.type("answers acknowledged applied at");
   await page.keyboard.press("Enter");
@@ -68,8 +68,8 @@ test("A log index leads to the life of its entry", () => withPage(`${run}#t=24s&
   await picture(page, "timeline");
 }));
 
-test("A broken promise marks the events that it names", async () => {
-  // No promise of the servers is broken, so this page is told that one was.
+test("A violation marks the events that it names", async () => {
+  // The servers cause no violation, so the test plants one in the page.
   const page = await readFile(join(folder, "run.html"), "utf8");
   const violation = { at: 30e9, checker: "made-up", text: "server 1 leads term 20, but server 2 has another entry at index 60" };
   await writeFile(join(folder, "named.html"), page.replace('"violation":null', `"violation":${JSON.stringify(violation)}`));
@@ -99,7 +99,7 @@ test("A search moves to an event that has all its words", () => withPage(run, Lo
   assert.match(await chosen(page).textContent(), /leader.*term|term.*leader/);
 }));
 
-test("The address holds the view", () => withPage(`${run}#t=20s&span=2s&hide=votes`, Looks.light, async page => {
+test("The URL holds the view", () => withPage(`${run}#t=20s&span=2s&hide=votes`, Looks.light, async page => {
   assert.deepEqual(await page.evaluate(() => [view.from, view.to]), [19e9, 21e9]);
   assert.deepEqual([await isChecked(page, "votes"), await isChecked(page, "heartbeats")], [false, true]);
 }));

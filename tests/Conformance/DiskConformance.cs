@@ -73,7 +73,7 @@ public abstract class DiskConformance
     [InlineData(2, 1)]
     [InlineData(3, 0)]
     [InlineData(100, 0)]
-    public void Read_over_the_end_is_short(long offset, int expected)
+    public void A_read_past_the_end_is_short(long offset, int expected)
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 7, 7, 7);
@@ -86,7 +86,7 @@ public abstract class DiskConformance
 
     // Goal: a write after the end of a file fills the gap with zeros.
     [Fact]
-    public void Write_behind_the_end_leaves_zeros()
+    public void A_write_past_the_end_leaves_zeros()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 5, 1);
@@ -96,7 +96,7 @@ public abstract class DiskConformance
 
     // Goal: preallocated space reads as zeros, keeps the existing content, and counts towards the length.
     [Fact]
-    public void Preallocate_fills_with_zeros_behind_what_is_there()
+    public void Preallocate_appends_zeros_to_the_existing_data()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2);
@@ -111,7 +111,7 @@ public abstract class DiskConformance
 
     // Goal: preallocation never shortens a file.
     [Fact]
-    public void Preallocate_of_less_than_there_is_does_nothing()
+    public void Preallocate_to_a_smaller_size_does_nothing()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3);
@@ -122,7 +122,7 @@ public abstract class DiskConformance
 
     // Goal: bytes that were cut off do not return when the file grows again.
     [Fact]
-    public void Truncate_cuts_for_good()
+    public void Truncate_discards_the_data_permanently()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3, 4);
@@ -134,7 +134,7 @@ public abstract class DiskConformance
 
     // Goal: a rename keeps the contents and replaces an existing file of the new name.
     [Fact]
-    public void Rename_replaces()
+    public void Rename_replaces_the_target()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1);
@@ -211,7 +211,7 @@ public abstract class DiskConformance
 
     // Goal: synced data and names still exist after the folder is closed and opened again.
     [Fact]
-    public void Synced_data_is_there_after_reopening()
+    public void Synced_data_survives_reopening()
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3);

@@ -47,7 +47,7 @@ public abstract class StreamConformance
 
     // Goal: a server refuses streams before it begins to accept them and after it has stopped.
     [Fact]
-    public async Task Streams_are_refused_unless_they_are_taken()
+    public async Task Streams_are_refused_without_a_listener()
     {
         await using Opened a = await OpenAsync();
         await using Opened b = await OpenAsync();
@@ -60,7 +60,7 @@ public abstract class StreamConformance
 
     // Goal: opening a stream to an address without a listener fails instead of waiting.
     [Fact]
-    public async Task Nobody_there_is_an_error()
+    public async Task Connecting_to_an_unused_address_is_an_error()
     {
         await using Opened a = await OpenAsync();
         ServerAddress gone;
@@ -76,7 +76,7 @@ public abstract class StreamConformance
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_end_of_the_other_side_is_seen(bool withTransport)
+    public async Task A_close_by_the_other_side_is_detected(bool withTransport)
     {
         await using Opened a = await OpenAsync();
         Opened b = await OpenAsync();

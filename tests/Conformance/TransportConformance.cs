@@ -127,7 +127,7 @@ public abstract class TransportConformance
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Queue_is_bounded_when_the_receiver_takes_nothing(bool stuck)
+    public async Task The_queue_is_bounded_when_the_receiver_stops_reading(bool stuck)
     {
         await using TransportHarness world = Create();
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());

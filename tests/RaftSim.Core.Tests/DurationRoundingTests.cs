@@ -2,7 +2,7 @@ namespace RaftSim.Tests;
 
 public sealed class DurationRoundingTests
 {
-    // Goal: a measured duration is shown with no more digits than a reader can use.
+    // Goal: a measured duration is shown with only the digits that a reader can use.
     [Theory]
     [InlineData("0s", "0s")]
     [InlineData("999ns", "999ns")]

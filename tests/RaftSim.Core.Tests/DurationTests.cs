@@ -15,7 +15,7 @@ public sealed class DurationTests
     // Goal: durations are formatted and parsed as in Go (Go package time: Duration.String, ParseDuration).
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Published_cases_hold(string name)
+    public void Published_test_vectors_pass(string name)
     {
         VectorTable.Case one = VectorTable.Load("go-duration", name);
         if (one.Input.Text("op") is "format")
@@ -45,7 +45,7 @@ public sealed class DurationTests
     [InlineData(259_200_000_000_000, "72h0m0s")]
     [InlineData(long.MaxValue, "2562047h47m16.854775807s")]
     [InlineData(long.MinValue, "-2562047h47m16.854775808s")]
-    public void Text_is_Gos(long nanos, string text) => Assert.Equal(text, new Duration(nanos).ToString());
+    public void The_text_matches_the_format_of_Go(long nanos, string text) => Assert.Equal(text, new Duration(nanos).ToString());
 
     // Goal: every form that Go accepts is parsed with the same value (Go package time, ParseDuration).
     [Theory]
@@ -79,7 +79,7 @@ public sealed class DurationTests
     [InlineData("-9223372036854775808ns", long.MinValue)]
     [InlineData("-9223372036854775.808us", long.MinValue)]
     [InlineData("-2562047h47m16.854775808s", long.MinValue)]
-    public void Forms_of_Go_are_read(string text, long nanos) => Assert.Equal(nanos, Duration.Parse(text).Nanos);
+    public void The_formats_of_Go_are_parsed(string text, long nanos) => Assert.Equal(nanos, Duration.Parse(text).Nanos);
 
     // Goal: errors have Go's words and the quotes of its package time, because operators compare them.
     [Theory]
@@ -105,7 +105,7 @@ public sealed class DurationTests
         "-9223372036854775808ns9223372036854775808ns",
         "time: invalid duration \"-9223372036854775808ns9223372036854775808ns\"")]
     [InlineData("99999999999999999999s", "time: invalid duration \"99999999999999999999s\"")]
-    public void Refusals_carry_Gos_words(string text, string error)
+    public void Errors_have_the_same_text_as_in_Go(string text, string error)
     {
         Assert.False(Duration.TryParse(text, out Duration duration, out string said));
         Assert.Equal(error, said);
@@ -133,7 +133,7 @@ public sealed class DurationTests
     [InlineData("1:2:3:4")]
     [InlineData("106751.23:47:17")]
     [InlineData("-10675199.02:48:05")]
-    public void A_configuration_must_be_clear(string text)
+    public void An_ambiguous_configuration_value_is_refused(string text)
     {
         FormatException refusal = Assert.Throws<FormatException>(() => _converter.ConvertFromInvariantString(text));
 
@@ -142,7 +142,7 @@ public sealed class DurationTests
 
     // Goal: formatting and parsing any duration gives the same value, including the extremes.
     [Fact]
-    public void Reading_what_was_written_gives_the_same()
+    public void Formatting_and_parsing_round_trip()
     {
         Gen<long> any = Gen.OneOf(
             Gen.Elements(0L, 1L, -1L, long.MinValue, long.MinValue + 1, long.MaxValue),

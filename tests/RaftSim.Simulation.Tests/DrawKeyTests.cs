@@ -57,7 +57,7 @@ public sealed class DrawKeyTests
 
     // Goal: the rule finds keys with the same value in one class, and in a class and the one that it derives from.
     [Fact]
-    public void A_shared_key_is_seen()
+    public void A_shared_key_is_detected()
     {
         Assert.Equal(["SampleKey.Delay = SampleKey.IsLost"], SharedKeys(typeof(SampleKey)));
         Assert.Equal(["DerivedKey.Server = SampleKey.Size"], SharedKeys(typeof(DerivedKey)));
@@ -65,7 +65,7 @@ public sealed class DrawKeyTests
 
     // Goal: the rule finds a key that belongs to the order, and accepts the first key of the order itself.
     [Fact]
-    public void A_key_of_the_order_is_seen() => Assert.Equal(["LateKey.Place"], KeysAfterOrder(typeof(LateKey)));
+    public void A_key_of_the_order_is_detected() => Assert.Equal(["LateKey.Place"], KeysAfterOrder(typeof(LateKey)));
 
     // Returns the keys with the same value. Those that a class only inherits are reported for the class that has them.
     private static IEnumerable<string> SharedKeys(Type group) => KeysOf(group)

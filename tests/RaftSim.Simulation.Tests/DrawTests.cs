@@ -31,7 +31,7 @@ public sealed class DrawTests
 
     // Goal: the distribution that is computed with integers has the requested mean within a few per cent, and a long tail.
     [Fact]
-    public void Around_has_about_the_mean_it_was_given_and_a_tail()
+    public void Around_has_the_given_mean_and_a_long_tail()
     {
         Int128 sum = 0;
         long longest = 0;
@@ -54,7 +54,7 @@ public sealed class DrawTests
     [InlineData(10)]
     [InlineData(500)]
     [InlineData(1000)]
-    public void Chances_come_out_as_asked(int perMille)
+    public void Probabilities_match_the_requested_ones(int perMille)
     {
         int hits = 0;
         for (int i = 0; i < 100_000; i++)

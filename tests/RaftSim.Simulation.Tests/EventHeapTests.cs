@@ -31,7 +31,7 @@ public sealed class EventHeapTests
 
     // Goal: the heap stays ordered when events are added and removed alternately, as in a world.
     [Fact]
-    public void Taking_out_and_putting_in_by_turns_keeps_the_order()
+    public void Alternating_pops_and_pushes_keep_the_order()
     {
         EventHeap heap = new();
         Prng prng = new(7);

@@ -8,7 +8,7 @@ public sealed class FaultPlanTests
     [InlineData("none")]
     [InlineData("crash")]
     [InlineData("drop,partition,wipe")]
-    public void The_text_of_a_plan_reads_back(string text)
+    public void The_text_of_a_plan_round_trips(string text)
     {
         Assert.True(FaultPlan.TryParse(text, out FaultPlan plan, out _));
         Assert.Equal(text, plan.ToString());
@@ -32,7 +32,7 @@ public sealed class FaultPlanTests
     [InlineData("")]
     [InlineData("earthquake")]
     [InlineData("drop,,crash")]
-    public void A_name_that_is_none_is_refused_with_the_choice(string text)
+    public void An_unknown_name_is_refused_with_the_valid_names(string text)
     {
         Assert.False(FaultPlan.TryParse(text, out _, out string error));
         Assert.Contains("power-loss", error, StringComparison.Ordinal);

@@ -5,7 +5,7 @@ public sealed class PagedListTests
 {
     // Goal: the pages contain the same items as a list after any sequence of additions and removals, across page boundaries.
     [Fact]
-    public void It_holds_what_a_list_would_hold()
+    public void A_paged_list_behaves_like_a_list()
     {
         Prng draws = new(1);
         PagedList<int> pages = new();

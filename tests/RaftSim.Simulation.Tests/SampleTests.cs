@@ -15,7 +15,7 @@ public sealed class SampleTests
 
     // Goal: a first script. An acknowledged command survives a crash of the leader.
     [Fact]
-    public void A_first_script()
+    public void A_first_script_runs()
     {
         SimWorld world = new(seed: 42);
         world.RunUntil(() => world.Leader is not null, limit: Duration.Seconds(10));
@@ -30,7 +30,7 @@ public sealed class SampleTests
 
     // Goal: your own state machine keeps your own promise under your own workload.
     [Fact]
-    public void A_state_machine_and_a_promise_of_ones_own()
+    public void A_custom_state_machine_and_checker_run()
     {
         MoneyIsKept promise = new();
         SimOptions options = new() { StateMachine = () => new Bank(), Checkers = [promise] };
@@ -43,7 +43,7 @@ public sealed class SampleTests
 
     // Goal: the same holds in many worlds with different settings. Your options are applied after those that the seed decides.
     [Fact]
-    public void A_state_machine_and_a_promise_of_ones_own_in_many_worlds()
+    public void A_custom_state_machine_and_checker_run_in_many_worlds()
     {
         for (ulong seed = 1; seed <= 5; seed++)
         {

@@ -23,6 +23,6 @@ public sealed class SimClockTests
 
     // Goal: a missing deadline is never reached.
     [Fact]
-    public void Never_is_never_shown() =>
+    public void The_clock_never_reaches_the_time_Never() =>
         Assert.Equal(long.MaxValue, new SimClock(1, 2, 300).WhenShows(MonoTime.Never));
 }

@@ -19,7 +19,7 @@ public sealed class SimNetworkTests
 
     // Goal: the same seed treats the same messages in the same way, and a different seed does not.
     [Fact]
-    public void What_becomes_of_messages_follows_from_the_seed()
+    public void The_fate_of_messages_depends_only_on_the_seed()
     {
         List<int> Run(ulong seed)
         {
@@ -79,7 +79,7 @@ public sealed class SimNetworkTests
 
     // Goal: a partition loses only messages that cross it, including those in flight when it begins.
     [Fact]
-    public void A_split_loses_what_crosses_it()
+    public void A_partition_drops_the_messages_that_cross_it()
     {
         SimNetwork network = New(seed: 7);
         SendMany(network, 10);
@@ -96,7 +96,7 @@ public sealed class SimNetworkTests
 
     // Goal: a block affects only one direction.
     [Fact]
-    public void A_block_concerns_one_direction()
+    public void A_block_affects_one_direction()
     {
         SimNetwork network = New(seed: 8);
         network.Block(0, 1);
@@ -130,7 +130,7 @@ public sealed class SimNetworkTests
 
     // Goal: if healing ends a cut that later also ends on schedule, the second end does not cancel a newer cut.
     [Fact]
-    public void A_cut_that_ends_twice_takes_nothing_from_the_next_one()
+    public void Ending_a_cut_twice_does_not_affect_the_next_one()
     {
         SimNetwork network = New(seed: 10);
         network.Cut(0, 1, 1);
@@ -144,7 +144,7 @@ public sealed class SimNetworkTests
     // Goal: a broken connection loses the messages in flight on it, in both directions, but no later messages and none
     // on other connections.
     [Fact]
-    public void A_broken_connection_loses_what_is_under_way()
+    public void A_broken_connection_loses_the_messages_in_flight()
     {
         SimNetwork network = New(seed: 11);
         SendMany(network, 10);
@@ -158,7 +158,7 @@ public sealed class SimNetworkTests
 
     // Goal: a link with low bandwidth needs time for every byte, and refuses messages that would wait too long.
     [Fact]
-    public void Little_bandwidth_takes_time_and_is_bounded()
+    public void Low_bandwidth_delays_messages_and_bounds_the_queue()
     {
         SimNetwork network = New(seed: 12);
         network.Limit(0, 1, 1_000);
@@ -174,7 +174,7 @@ public sealed class SimNetworkTests
 
     // Goal: messages on other lanes arrive while the bulk lane is stalled.
     [Fact]
-    public void Where_bulk_stalls_other_lanes_come_through()
+    public void Other_lanes_work_while_the_bulk_lane_stalls()
     {
         SimNetwork network = New(seed: 13);
         network.StallBulk(0, 1, isStalled: true);
@@ -197,7 +197,7 @@ public sealed class SimNetworkTests
 
     // Goal: a late copy arrives long after the message itself, which arrives as usual.
     [Fact]
-    public void A_late_copy_comes_long_after()
+    public void A_late_duplicate_arrives_much_later()
     {
         SimNetwork network = New(seed: 15);
         network.Options = new LinkOptions { LateCopyPerMille = 1_000 };
@@ -211,7 +211,7 @@ public sealed class SimNetworkTests
 
     // Goal: a slow link and a slow network both delay messages, and the longer delay counts.
     [Fact]
-    public void Slowness_delays()
+    public void A_slow_network_delays_messages()
     {
         SimNetwork network = New(seed: 16);
         network.Slow(0, 1, 100);

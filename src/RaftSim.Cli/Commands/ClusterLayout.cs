@@ -117,7 +117,7 @@ internal sealed record ClusterLayout(
         }
         catch (JsonException)
         {
-            // Told below, like everything else that is wrong with it.
+            // Reported below, like any other damage to the file.
         }
 
         throw new UsageException($"{path}: is damaged; it must contain the HTTP and Raft addresses of 1 to 9 servers");

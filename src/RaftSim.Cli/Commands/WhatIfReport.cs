@@ -6,7 +6,7 @@ using Spectre.Console;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>Prints stories: in colour for people, in plain lines for everything else, or as JSON.</summary>
+/// <summary>Prints stories: in colour on a terminal, in plain lines elsewhere, or as JSON.</summary>
 /// <param name="title">The question.</param>
 /// <param name="stories">The stories.</param>
 /// <param name="replay">The command that runs one seed again.</param>

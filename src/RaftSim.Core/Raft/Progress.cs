@@ -140,7 +140,7 @@ internal sealed class Progress(in ConfiguredServer server, LogIndex lastIndex, i
 
     /// <summary>
     /// Records that the server could not be reached: the Appends in flight are assumed to be lost. The next probe waits
-    /// until the server replies, so a dead server costs no more than its heartbeats.
+    /// until the server replies, so a dead server costs only its heartbeats.
     /// </summary>
     public void Unreachable()
     {

@@ -64,7 +64,7 @@ public enum ProgressState : byte
     Replicate,
 
     /// <summary>
-    /// The server is so far behind that it has to fetch a snapshot. It gets no entries until it has done so.
+    /// The server needs compacted entries, so it must fetch a snapshot. It gets no entries until it has done so.
     /// </summary>
     Snapshot,
 }

@@ -14,7 +14,7 @@ namespace RaftSim.Server;
 internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration timeout, MonoTime now)
 {
     // Requests wait in the same queue as the chunks before them, so a repeated one makes a slow link slower. The time
-    // between chunks tells how slow it is. This is its limit, in time-outs.
+    // between chunks shows how slow it is. This is its limit, in time-outs.
     private const int PaceMax = 3;
 
     public const int WindowBytes = 1 << 20;

@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// One server of a <see cref="LocalCluster"/>. It can be stopped, killed, paused, cut off and started again; as an
-/// <see cref="IOperator"/> it stands for whichever incarnation runs. Thread-safe, but one start or stop at a time.
+/// <see cref="IOperator"/> it represents the running incarnation. Thread-safe, but one start or stop at a time.
 /// </summary>
 public sealed partial class LocalServer : IOperator
 {

@@ -8,7 +8,7 @@ namespace RaftSim.Runtime;
 /// <see cref="Space"/>. Each body has its own array, because log entries remain slices of it permanently.
 /// </summary>
 /// <remarks>
-/// A header is only a claim, so it reserves no more memory than one frame of this connection has already filled. A
+/// A header is only a claim, so it reserves at most as much memory as one frame of this connection has already filled. A
 /// longer body is collected in blocks and copied once it is complete. All others are read directly into their array.
 /// </remarks>
 /// <param name="memory">Limits the memory of an incomplete frame.</param>

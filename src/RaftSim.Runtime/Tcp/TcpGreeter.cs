@@ -25,7 +25,7 @@ internal sealed class TcpGreeter : IDisposable
     /// <param name="name">The name of the thread.</param>
     /// <param name="listener">The listening socket, which the caller owns.</param>
     /// <param name="accepted">Takes each new connection, on the greeter's thread.</param>
-    /// <param name="failed">Told when none could be accepted. Returns the pause before the next attempt.</param>
+    /// <param name="failed">Called when accepting fails. Returns the pause before the next attempt.</param>
     public TcpGreeter(string name, Socket listener, Action<Socket> accepted, Func<SocketException, TimeSpan> failed)
     {
         _listener = listener;

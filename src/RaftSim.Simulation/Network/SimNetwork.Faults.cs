@@ -150,18 +150,18 @@ public sealed partial class SimNetwork
 
         if (link.IsBulkStalled && envelope.Lane == Lane.Bulk)
         {
-            return Loses(link, envelope, "the link carries nothing in bulk", ref link.BulkEffect);
+            return Loses(link, envelope, "the link blocks bulk traffic", ref link.BulkEffect);
         }
 
         if (draw.PerMille(MessageKey.IsInBurst, BurstLossPerMille))
         {
-            return Loses(link, envelope, "the network loses most", ref _burstEffect);
+            return Loses(link, envelope, "a burst of packet loss", ref _burstEffect);
         }
 
         bool isDropped = Fires(draw.PerMille(MessageKey.IsDropped, Options.DropPerMille), FaultKind.Drop, link, envelope);
         if (isDropped)
         {
-            Told?.Invoke(link.From, link.To, envelope, Hears(link.To) ? "is lost by chance" : "finds nobody");
+            Told?.Invoke(link.From, link.To, envelope, Hears(link.To) ? "is dropped at random" : "is lost: the receiver is down");
         }
 
         return isDropped;
@@ -173,7 +173,7 @@ public sealed partial class SimNetwork
         late = verdict.Late;
         if (verdict.IsDropped)
         {
-            Told?.Invoke(link.From, link.To, envelope, "is lost: the rule has it");
+            Told?.Invoke(link.From, link.To, envelope, "is lost: a rule drops it");
         }
 
         return verdict.IsDropped;
@@ -189,7 +189,7 @@ public sealed partial class SimNetwork
         }
 
         return isSplit
-            ? Loses(link, envelope, "the network is split", ref _splitEffect)
+            ? Loses(link, envelope, "the network is partitioned", ref _splitEffect)
             : link.IsCut && Loses(link, envelope, "the link is cut", ref link.CutEffect);
     }
 
@@ -239,13 +239,14 @@ public sealed partial class SimNetwork
     {
         if (!Hears(message.To))
         {
-            Told?.Invoke(message.From, message.To, message.Envelope, "finds nobody");
+            Told?.Invoke(message.From, message.To, message.Envelope, "is lost: the receiver is down");
         }
         else if (message.Copy is { } copy)
         {
             _counts.Fired(copy);
             Told?.Invoke(
-                message.From, message.To, message.Envelope, copy == FaultKind.LateCopy ? "comes again, late" : "comes again");
+                message.From, message.To, message.Envelope, copy == FaultKind.LateCopy ? "is "
+                    + "duplicated with a long delay" : "is duplicated");
         }
     }
 
@@ -265,7 +266,7 @@ public sealed partial class SimNetwork
         uint sent = Crc32C.Compute(bytes);
         byte[] arrived = [.. bytes];
         arrived[draw.Below(MessageKey.CorruptByte, arrived.Length)] ^= (byte)(1 << draw.Below(MessageKey.CorruptBit, 8));
-        Invariant.Require(Crc32C.Compute(arrived) != sent, "a checksum betrays a bit that changed");
+        Invariant.Require(Crc32C.Compute(arrived) != sent, "a checksum must detect a flipped bit");
         Reset(from, to);
     }
 

@@ -205,7 +205,7 @@ public sealed partial class SimNetwork
         Link link = LinkOf(from, to);
         if (link.InFlight >= InFlightMax || link.FreeAt > _timeline.Now + _backlogMax.Nanos)
         {
-            Told?.Invoke(from, to, envelope, "is refused: too much is under way");
+            Told?.Invoke(from, to, envelope, "is refused: too many messages are in flight");
             return false;
         }
 

@@ -124,8 +124,8 @@ public sealed partial class SimWorld
             : Duration.Zero;
 
     /// <summary>
-    /// Ends every fault, those by chance, too: the network heals and is calm, disks are quick and fail no more, and every server
-    /// is up.
+    /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
+    /// server is up.
     /// </summary>
     public void Settle()
     {
@@ -166,8 +166,8 @@ public sealed partial class SimWorld
         }
     }
 
-    // An upgrade that was begun is brought to its end: autopilot rightly keeps votes from servers that are too few to take over.
-    // Versions that stand side by side by intention stay.
+    // Finishes an upgrade that has begun, because autopilot does not promote newer servers that are too few to take over.
+    // Versions that are mixed on purpose stay mixed.
     private void FinishUpgrade()
     {
         if (!IsUpgraded)
@@ -250,8 +250,8 @@ public sealed partial class SimWorld
         RequireSameState();
     });
 
-    // Who has handed out the same entries has the same built-in state, whether from the log or from a snapshot: it is applied
-    // in that very step, ahead of the user's state machine.
+    // Servers that have handed out the same entries have the same built-in state, from the log or from a snapshot: it is applied
+    // in the same step, ahead of the user's state machine.
     private void RequireSameState()
     {
         SortedDictionary<LogIndex, (int Server, string State)> states = [];

@@ -21,7 +21,7 @@ public sealed record Workload
     /// </summary>
     public Func<Prng, byte[]>? Query { get; init; }
 
-    /// <summary>Nobody asks for anything.</summary>
+    /// <summary>A workload without requests.</summary>
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
     /// <summary>Whether it keeps asking for something to be written.</summary>
@@ -186,7 +186,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         int longest = workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
         byte[] payload = new byte[sizeof(ulong) + draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1))];
 
-        // Every command is another: what becomes of it can be told from its bytes.
+        // Every command is unique, so its bytes identify it.
         BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
         return payload;
     }

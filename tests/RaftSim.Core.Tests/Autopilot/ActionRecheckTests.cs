@@ -17,7 +17,7 @@ public sealed class ActionRecheckTests
     [InlineData("off", "reconciliation is off", ReasonCode.SwitchedOff)]
     [InlineData("unconfigured", "reconciliation is off", ReasonCode.SwitchedOff)]
     [InlineData("other policy", "the policy no longer requires it", ReasonCode.Policy)]
-    public void Promotion_is_dropped_when_its_ground_is_gone(string meanwhile, string why, ReasonCode reason)
+    public void A_promotion_is_dropped_when_its_reason_no_longer_holds(string meanwhile, string why, ReasonCode reason)
     {
         var bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
@@ -39,7 +39,7 @@ public sealed class ActionRecheckTests
     [InlineData("others failed",
         "only 1 of the 3 remaining voters would be alive, which is not a majority", ReasonCode.NoMajority)]
     [InlineData("spared", "the policy does not allow its removal", ReasonCode.Policy)]
-    public void Removal_is_dropped_when_its_ground_is_gone(string meanwhile, string why, ReasonCode reason)
+    public void A_removal_is_dropped_when_its_reason_no_longer_holds(string meanwhile, string why, ReasonCode reason)
     {
         var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
         Meanwhile(bench, bench => Change(bench, bench["s5"], meanwhile));
@@ -106,7 +106,7 @@ public sealed class ActionRecheckTests
 
     // Goal: a removal counts immediately, even if membership carries it out later (raft-autopilot, shared budget).
     [Fact]
-    public void Removal_that_is_still_on_its_way_is_counted()
+    public void A_pending_removal_is_counted()
     {
         var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5")) { CarriesOut = false };
         bench.Started();
@@ -177,7 +177,7 @@ public sealed class ActionRecheckTests
     [Theory]
     [InlineData("s2", "it is not healthy (not alive: its member status is failed)")]
     [InlineData("s3", "it is not a voter")]
-    public void Transfer_to_who_cannot_lead_is_dropped(string server, string why)
+    public void A_transfer_to_a_server_that_cannot_lead_is_dropped(string server, string why)
     {
         var bench = new DriverBench(new("s1"), Failed("s2"), NonVoter("s3"), new("s4"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
@@ -195,7 +195,7 @@ public sealed class ActionRecheckTests
     // Goal: old stats do not make a server look as if it lagged when the log grows fast. The check compares them with
     // the end of the log from their own round.
     [Fact]
-    public void Fresh_log_end_is_not_held_against_old_stats()
+    public void Old_stats_are_not_compared_with_a_newer_log_index()
     {
         var bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
         Meanwhile(bench, static bench => bench.LastIndex += 100_000);

@@ -89,7 +89,7 @@ public sealed class AutopilotDriverActionTests
 
     // Goal: on the same tick, promotions come before removals (raft-autopilot, run loop).
     [Fact]
-    public void Dead_servers_go_after_the_promotions()
+    public void Dead_servers_are_removed_after_the_promotions()
     {
         DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3"), NonVoter("s4")).Started();
         bench.Run(Duration.Seconds(10));
@@ -101,7 +101,7 @@ public sealed class AutopilotDriverActionTests
     // Goal: a health monitor sees a server fail before autopilot removes it. A failure that no published state has
     // shown yet waits for the next round.
     [Fact]
-    public void Nobody_is_removed_before_a_state_has_shown_it_dead()
+    public void No_server_is_removed_before_a_health_check_has_found_it_dead()
     {
         DriverBench bench = new DriverBench(new("s1"), new("s2"), new("s3")).Started();
         bench.Run(Duration.Milliseconds(9_500));
@@ -163,7 +163,7 @@ public sealed class AutopilotDriverActionTests
 
     // Goal: rounds that fall due while an action is in flight run as a single round once it completes.
     [Fact]
-    public void Rounds_that_fall_due_meanwhile_merge_into_one()
+    public void Overdue_rounds_merge_into_one()
     {
         DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
         bench.CarriesOut = false;
@@ -294,7 +294,7 @@ public sealed class AutopilotDriverActionTests
 
     // Goal: a dead server that MinQuorum protects is kept, and the reason is reported once instead of every round.
     [Fact]
-    public void Refusal_is_told_once()
+    public void Refusal_is_reported_once()
     {
         DriverBench bench = new(new("s1"), new("s2"), Failed("s3"));
         bench.Config = bench.Config! with { MinQuorum = 3 };
@@ -310,7 +310,7 @@ public sealed class AutopilotDriverActionTests
 
     // Goal: a round without a leader reports once why it does nothing (raft-autopilot, reconcile).
     [Fact]
-    public void Round_without_a_state_says_so()
+    public void A_round_without_a_state_reports_the_problem()
     {
         DriverBench bench = new(new("s2"), new("s3"));
         bench.Started();

@@ -49,7 +49,7 @@ public sealed class AutopilotDriverFuzzTests
     // Goal: at most one action is in flight, every action is justified when it is issued, no server is asked twice
     // within about an interval, and after every tick the deadline is in the future.
     [Fact]
-    public void Promises_hold_in_every_order_of_events() =>
+    public void Invariants_hold_in_every_order_of_events() =>
         Prop.ForAll(Steps.ListOf(60).ToArbitrary(), static steps => new Walk().Hold(steps))
             .Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(400).WithReplay(77, 13));
 

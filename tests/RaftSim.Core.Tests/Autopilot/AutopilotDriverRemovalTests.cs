@@ -10,7 +10,7 @@ public sealed class AutopilotDriverRemovalTests
     // even between two states. Its earlier health history was dropped with it (raft-autopilot, StableSince is set when
     // a server is first seen).
     [Fact]
-    public void A_server_that_was_removed_and_comes_back_has_no_standing()
+    public void A_removed_server_that_returns_has_no_health_history()
     {
         DriverBench bench = new DriverBench(new Peer("s1"), new Peer("s2"), new Peer("s3")).Started();
         bench.Run(Duration.Seconds(21));
@@ -29,7 +29,7 @@ public sealed class AutopilotDriverRemovalTests
     // Goal: a server that is added again after its failure was shown is a new one. It is not removed before a state has shown
     // that it is dead, too.
     [Fact]
-    public void A_server_that_was_just_added_again_is_not_removed_for_its_past()
+    public void A_server_that_was_added_again_is_not_removed_for_an_earlier_failure()
     {
         DriverBench bench = new DriverBench(new Peer("s1"), new Peer("s2"), new Peer("s3"), new Peer("s4")).Started();
         bench["s4"].Status = NodeStatus.Failed;

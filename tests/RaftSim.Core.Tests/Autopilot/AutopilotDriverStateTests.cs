@@ -23,7 +23,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: a server that does not answer delays a state by at most half an interval (raft-autopilot,
     // gatherNextStateInputs).
     [Fact]
-    public void Round_ends_after_half_an_interval_whoever_is_missing()
+    public void A_round_ends_after_half_an_interval_even_if_replies_are_missing()
     {
         DriverBench bench = Three();
         bench["s3"].Answers = false;
@@ -59,7 +59,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: rounds missed during a pause are skipped, and the schedule stays the same. A process that resumes must not
     // send a burst of requests.
     [Fact]
-    public void Missed_beats_are_skipped()
+    public void Missed_intervals_are_skipped()
     {
         DriverBench bench = Three().Started();
         MonoTime start = bench.Now;
@@ -169,7 +169,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: a second reply, or one from a server that was not asked, changes nothing, because transports may repeat
     // messages.
     [Fact]
-    public void Replies_count_once_and_only_from_those_asked()
+    public void Replies_count_once_and_only_from_servers_that_were_asked()
     {
         DriverBench bench = Three();
         bench["s2"].Answers = false;
@@ -207,7 +207,7 @@ public sealed class AutopilotDriverStateTests
 
     // Goal: servers that left are not asked for stats, but failed and unknown ones are (raft-autopilot, aliveServers).
     [Fact]
-    public void Only_those_that_left_are_not_asked()
+    public void Only_servers_that_have_left_are_not_asked()
     {
         var bench = new DriverBench(
             new("s1"),
@@ -223,7 +223,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: a server outside the Raft configuration is not asked for stats. If the driver waited for one that does not
     // answer, the first state of a new leader would be late.
     [Fact]
-    public void Strangers_are_neither_asked_nor_waited_for()
+    public void Servers_outside_the_configuration_are_neither_asked_nor_awaited()
     {
         DriverBench bench = new(new("s1"), new("s2"), new("s3") { Suffrage = null, Answers = false });
         bench.Started();
@@ -236,7 +236,7 @@ public sealed class AutopilotDriverStateTests
     // inputs). Otherwise one dead server would make all others appear to lag by whatever was written during the wait
     // for it.
     [Fact]
-    public void Answers_are_judged_by_the_log_end_at_the_question()
+    public void Replies_are_compared_with_the_last_index_at_the_time_of_the_request()
     {
         DriverBench bench = Three();
         bench["s3"].Answers = false;
@@ -251,7 +251,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: without a configuration the old state stays, no update is reported, and the reason is reported once
     // (raft-autopilot, updateState).
     [Fact]
-    public void Failed_computation_keeps_the_state_and_says_so_once()
+    public void A_failed_computation_keeps_the_state_and_is_reported_once()
     {
         DriverBench bench = Three().Started();
         AutopilotState before = bench.Driver.State!;
@@ -271,7 +271,7 @@ public sealed class AutopilotDriverStateTests
 
     // Goal: a change of health is reported with its reason, and nothing is reported without a change.
     [Fact]
-    public void Health_is_told_when_it_changes()
+    public void Health_is_reported_when_it_changes()
     {
         DriverBench bench = Three().Started();
         Assert.Equal(["the cluster is healthy: failure tolerance 1"], bench.Events);
@@ -300,7 +300,7 @@ public sealed class AutopilotDriverStateTests
     [InlineData(-1, 3, 1_000, "never contacted by the leader")]
     [InlineData(0, 0, 0, "it has not reported yet")]
     [InlineData(200_000_001, 3, 1_000, "last contact 201ms ago, more than LastContactThreshold 200ms")]
-    public void Reasons_are_given(long contact, ulong term, ulong index, string reason)
+    public void An_unhealthy_server_has_a_reason(long contact, ulong term, ulong index, string reason)
     {
         DriverBench bench = Three();
         bench["s3"].Stats = new(new(contact), new(term), new(index));
@@ -312,7 +312,7 @@ public sealed class AutopilotDriverStateTests
     // Goal: a new leader raises no false alarm. A server that has not received the leader's first entry yet is asked
     // again, at intervals, before the first state, but not beyond the end of the round.
     [Fact]
-    public void The_first_state_waits_for_servers_of_the_term_before()
+    public void The_first_state_waits_for_servers_that_are_still_in_the_previous_term()
     {
         DriverBench bench = Three();
         bench["s3"].Stats = new(Duration.Zero, new(2), new(1_000));
@@ -384,7 +384,7 @@ public sealed class AutopilotDriverStateTests
 
     // Goal: the status that membership reports is also given as a reason.
     [Fact]
-    public void Server_that_is_not_alive_is_told_as_such()
+    public void Server_that_is_not_alive_is_reported_as_such()
     {
         DriverBench bench = Three();
         bench["s3"].Status = NodeStatus.Failed;

@@ -21,7 +21,7 @@ public sealed class AutopilotEngineTests
     [InlineData(0, 0)]
     [InlineData(0, 5)]
     [InlineData(5, 0)]
-    public void Without_a_reference_nobody_is_healthy(ulong term, ulong index)
+    public void Without_a_reference_no_server_is_healthy(ulong term, ulong index)
     {
         var stats = new ServerStats(Duration.Zero, new(term), new(index));
         Assert.Equal(
@@ -60,7 +60,7 @@ public sealed class AutopilotEngineTests
 
     // Goal: the leader counts as leader and voter whatever its suffrage (raft-autopilot, buildServerState).
     [Fact]
-    public void Leader_without_suffrage_is_still_the_leader()
+    public void A_leader_that_is_not_a_voter_is_still_the_leader()
     {
         AutopilotInputs inputs = Inputs(["s1"], ["s1"]) with
         {
@@ -103,7 +103,7 @@ public sealed class AutopilotEngineTests
     // Goal: on a server that does not lead, the leader's own report is the reference. Without that report no server is
     // healthy (raft-autopilot, buildServerState).
     [Fact]
-    public void Away_from_the_leader_its_report_is_the_reference()
+    public void On_a_follower_the_report_of_the_leader_is_the_reference()
     {
         AutopilotInputs inputs = Inputs(["s1", "s2"], ["s1", "s2"]) with
         {
@@ -122,7 +122,7 @@ public sealed class AutopilotEngineTests
 
     // Goal: with an odd number of voters, an unhealthy one is demoted before any promotion (raft-autopilot v0.3.0).
     [Fact]
-    public void Odd_number_of_voters_gives_up_an_unhealthy_one_first()
+    public void With_an_odd_number_of_voters_an_unhealthy_one_is_demoted_first()
     {
         AutopilotInputs inputs = Inputs(["s1", "s2", "s3", "s4"], ["s1", "s2", "s4"]) with { };
         AutopilotInputs mixed = inputs with
@@ -232,7 +232,7 @@ public sealed class AutopilotEngineTests
     // Goal: without a known leader address there is no leader, and an empty address matches no server (raft-autopilot,
     // gatherNextStateInputs).
     [Fact]
-    public void Unknown_leader_address_names_nobody() =>
+    public void An_unknown_leader_address_matches_no_server() =>
         Assert.True(AutopilotEngine.DetermineLeader([], [new(new("s1"), default, RaftSuffrage.Voter)], default).IsNone);
 
     private static AutopilotState Compute(AutopilotInputs inputs) =>

@@ -3,13 +3,13 @@ using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
-/// <summary>Autopilot explains its decisions. Source: the item "Explain".</summary>
+/// <summary>Autopilot explains its decisions.</summary>
 public sealed class AutopilotExplanationTests
 {
     // Goal: a new server's outlook explains every step on the way to its vote, and the promotion that the last one
     // announces happens.
     [Fact]
-    public void A_newcomer_is_told_what_it_waits_for()
+    public void The_explanation_shows_what_a_new_server_waits_for()
     {
         DriverBench bench = new DriverBench(new("s1"), new("s2")).Started();
         WallTime began = bench.Wall;
@@ -45,7 +45,7 @@ public sealed class AutopilotExplanationTests
     // Goal: the outlook of a dead server explains why it is kept: MinQuorum, the switch, the policy, the limit of a
     // round, or the final check before an action.
     [Fact]
-    public void A_dead_server_that_stays_is_told_why()
+    public void The_explanation_shows_why_a_dead_server_stays()
     {
         DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3")).Started();
         bench.Run(Duration.Seconds(2));
@@ -75,7 +75,7 @@ public sealed class AutopilotExplanationTests
     // Goal: the changes that any policy wants are reported once each, although the plan of a round lists the first
     // demotion twice.
     [Fact]
-    public void The_wishes_of_another_policy_are_told()
+    public void The_explanation_shows_the_plans_of_a_custom_policy()
     {
         DriverBench bench = new DriverBench(new("s1"), new("s2"), new("s3"), NonVoter("s4")).Started();
         bench["s3"].Stats = new(Duration.Seconds(1), new(3), bench.LastIndex);
@@ -101,7 +101,7 @@ public sealed class AutopilotExplanationTests
 
     // Goal: if the last server of a zone is kept, its outlook says so, and one event reports it.
     [Fact]
-    public void The_last_of_a_zone_is_told_why_it_stays()
+    public void The_explanation_shows_why_the_last_server_of_a_zone_stays()
     {
         DriverBench bench = new(new("s1"), new("s2"), Failed("s3"), Failed("s4"));
         bench.Promoter.Standard = new AutopilotPromoter();
@@ -126,7 +126,7 @@ public sealed class AutopilotExplanationTests
 
     // Goal: a version tag that is invalid or missing is reported once, not in every round.
     [Fact]
-    public void A_version_that_is_none_is_told_once()
+    public void An_invalid_version_is_reported_once()
     {
         DriverBench bench = new(new("s1"), new("s2"), new("s3"));
         bench.Promoter.Standard = new AutopilotPromoter();
@@ -148,7 +148,7 @@ public sealed class AutopilotExplanationTests
     // Goal: an explanation does not ask the policy once per server. That would take so long that a leader missed its
     // heartbeats.
     [Fact]
-    public void The_policy_is_asked_a_few_times_whatever_the_number_of_the_dead()
+    public void The_number_of_policy_calls_does_not_depend_on_the_number_of_dead_servers()
     {
         DriverBench bench = new(
             [new("s1"), .. Enumerable.Range(2, 399).Select(i => i % 5 < 2 ? Failed($"s{i}") : new Peer($"s{i}"))]);
@@ -167,7 +167,7 @@ public sealed class AutopilotExplanationTests
 
     // Goal: an action in progress is described as such, and not repeated as a future one.
     [Fact]
-    public void An_action_under_way_is_told()
+    public void An_action_in_progress_is_reported()
     {
         DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
         bench.CarriesOut = false;
@@ -177,7 +177,7 @@ public sealed class AutopilotExplanationTests
 
     // Goal: a problem that blocks all actions is reported once, not for each server.
     [Fact]
-    public void What_stops_everything_is_told()
+    public void A_problem_that_blocks_all_actions_is_reported()
     {
         DriverBench bench = new(new("s1"), NonVoter("s2"));
         Assert.Equal("autopilot is not running on this leader yet", Explain(bench).Problem);
@@ -199,7 +199,7 @@ public sealed class AutopilotExplanationTests
     // Goal: the next round does exactly what the explanation predicted, and asking for an explanation changes nothing.
     // The clusters are random mixes of alive, dead, unknown and non-voting servers.
     [Fact]
-    public void The_next_round_does_what_was_foretold()
+    public void The_next_round_does_what_the_explanation_predicted()
     {
         int foretold = 0;
         for (ulong seed = 0; seed < 300; seed++)
@@ -222,7 +222,7 @@ public sealed class AutopilotExplanationTests
 
     // Goal: the history is bounded. It drops the oldest events and shortens long ones, but never within a character.
     [Fact]
-    public void Only_the_latest_events_are_remembered_and_long_ones_are_cut()
+    public void Only_the_latest_events_are_kept_and_long_ones_are_truncated()
     {
         AutopilotHistory history = new();
         for (int i = 0; i < Limits.AutopilotEventsMax + 3; i++)

@@ -28,7 +28,7 @@ public sealed class AutopilotLifecycleTests
     // Goal: the first state is ready with the start, not an interval later, and is reported once (raft-autopilot,
     // Start).
     [Fact]
-    public void First_state_is_there_as_soon_as_all_have_answered()
+    public void The_first_state_is_available_as_soon_as_all_servers_have_replied()
     {
         JsonElement expected = VectorTable.Load("lifecycle", "start-computes-state-synchronously").Expected;
         DriverBench bench = Three().Started();
@@ -75,7 +75,7 @@ public sealed class AutopilotLifecycleTests
 
     // Goal: after a restart, health history begins at the time of that start.
     [Fact]
-    public void Restart_begins_health_anew()
+    public void A_restart_resets_the_health_history()
     {
         VectorTable.Case one = VectorTable.Load("lifecycle", "restart-resets-first-state-time-and-stable-since");
         WallTime published = VectorReader.Time(one.Input.Text("first_start"));

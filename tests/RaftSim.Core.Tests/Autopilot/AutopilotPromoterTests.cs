@@ -74,7 +74,7 @@ public sealed class AutopilotPromoterTests
     // Goal: if a zone loses its newer servers and only an older one is left, the server that substitutes for the zone
     // keeps its vote until the older one votes. Found by the simulator (seeds 7000256 and 7000825 of their day).
     [Fact]
-    public void Who_stands_in_stays_until_a_server_of_an_older_version_votes_for_the_zone()
+    public void A_substitute_voter_stays_until_a_server_of_an_older_version_votes_for_the_zone()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader zone=a 2.0.0; s2 voter zone=b 2.0.0; s3 voter zone=a 2.0.0; s4 nonvoter zone=c").Settle();
@@ -84,7 +84,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: a server of another zone substitutes for a lost zone until that zone has a voter again.
     [Fact]
-    public void An_extra_voter_stands_in_for_a_lost_zone()
+    public void An_extra_voter_replaces_a_lost_zone()
     {
         PolicyModel model = PolicyModel.Of(SixInThreeZones);
         model.Kill("s3", "s6");
@@ -127,7 +127,7 @@ public sealed class AutopilotPromoterTests
     // Goal: while zones are on, a server without a zone votes as if it were a zone of its own, but is not listed as
     // one.
     [Fact]
-    public void A_server_without_a_zone_votes_by_itself()
+    public void A_server_without_a_zone_votes_independently_of_zones()
     {
         PolicyModel model = PolicyModel.Of("s1 leader zone=a; s2 voter zone=b; s3 nonvoter; s4 nonvoter").Settle();
         Assert.Equal(["promote s3", "promote s4"], model.Done);
@@ -159,7 +159,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: with upgrade migration off, new servers are promoted like any others.
     [Fact]
-    public void An_upgrade_that_is_switched_off_promotes_everybody()
+    public void With_upgrades_disabled_every_server_is_promoted()
     {
         PolicyModel model = PolicyModel.Of("s1 leader; s2 voter; s3 voter; n1 nonvoter 1.1.0");
         model.Config = model.Config with { DisableUpgradeMigration = true };
@@ -207,7 +207,7 @@ public sealed class AutopilotPromoterTests
     // Goal: the same holds if the new server is to substitute for a lost zone, because its own zone already has a
     // voter. Found by the simulator (seed 80041168, of its day).
     [Fact]
-    public void A_replica_that_votes_stays_until_who_stands_in_for_a_lost_zone_is_stable()
+    public void A_voting_replica_stays_until_the_substitute_for_a_lost_zone_is_stable()
     {
         PolicyModel model = PolicyModel.Of("s1 leader zone=a; s2 voter; r3 voter zone=b replica; s4 nonvoter zone=b dead");
         model.Config = model.Config with { ServerStabilizationTime = Duration.Seconds(30) };
@@ -219,7 +219,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: if new voters die before the old ones are demoted, the old ones keep their votes.
     [Fact]
-    public void An_upgrade_whose_new_servers_die_holds()
+    public void An_upgrade_pauses_when_its_new_servers_die()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader; s2 voter; s3 voter; n1 voter 1.1.0; n2 voter 1.1.0 dead; n3 voter 1.1.0 dead");
@@ -230,7 +230,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: custom versions count only while custom upgrades are on, and invalid ones are ignored.
     [Fact]
-    public void Custom_versions_decide_when_they_are_on()
+    public void Custom_versions_are_used_when_they_are_enabled()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader custom=1; s2 voter custom=1; n1 nonvoter custom=2; n2 nonvoter custom=two 0.9.0");
@@ -246,7 +246,7 @@ public sealed class AutopilotPromoterTests
     // Goal: a new leader does not treat a server whose metadata it has not received yet as an old one, nor as one
     // without tags.
     [Fact]
-    public void Who_has_not_told_of_itself_is_left_as_it_is()
+    public void A_server_with_unknown_tags_is_left_unchanged()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader zone=a; s2 voter unheard; s3 voter zone=c; s4 nonvoter unheard; s5 nonvoter zone=b unheard");
@@ -328,7 +328,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: while an upgrade is on hold, each server that keeps its vote has a reason.
     [Fact]
-    public void An_upgrade_that_is_held_says_why()
+    public void A_blocked_upgrade_reports_why()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader; s2 voter; s3 voter; n1 voter 1.1.0; n2 voter 1.1.0 dead; n3 voter 1.1.0 dead").Settle();
@@ -341,7 +341,7 @@ public sealed class AutopilotPromoterTests
     // Goal: a new server that is healthy, but never for long enough, holds up an upgrade only where its vote is needed
     // in between.
     [Fact]
-    public void A_new_server_that_is_never_stable_does_not_hold_an_upgrade_for_ever()
+    public void A_new_server_that_is_never_stable_does_not_block_an_upgrade_forever()
     {
         PolicyModel model = PolicyModel.Of("s1 leader; n1 voter 2.0.0; n2 voter 2.0.0; n3 voter 2.0.0");
         model.Config = model.Config with { ServerStabilizationTime = Duration.Seconds(300) };
@@ -351,7 +351,7 @@ public sealed class AutopilotPromoterTests
 
     // Goal: a dead old voter that MinQuorum protects does not block the leadership transfer.
     [Fact]
-    public void A_dead_voter_that_MinQuorum_keeps_does_not_hold_an_upgrade()
+    public void A_dead_voter_that_MinQuorum_keeps_does_not_block_an_upgrade()
     {
         PolicyModel model = PolicyModel.Of("s1 leader; s2 voter dead; n1 voter 2.0.0; n2 voter 2.0.0; n3 voter 2.0.0");
         model.Config = model.Config with { MinQuorum = 5, CleanupDeadServers = false };

@@ -59,7 +59,7 @@ public sealed class AutopilotPropertyTests
     // Goal: FailureTolerance is the largest number such that any that many voters can die and a quorum of healthy
     // voters remains (Nomad documentation of FailureTolerance).
     [Fact]
-    public void Failure_tolerance_is_what_killing_servers_shows() =>
+    public void Failure_tolerance_matches_the_result_of_killing_servers() =>
         Prop.ForAll(Clusters.ToArbitrary(), inputs =>
         {
             AutopilotState state = State(inputs);

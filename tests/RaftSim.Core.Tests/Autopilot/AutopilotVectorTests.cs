@@ -96,7 +96,7 @@ public sealed class AutopilotVectorTests
     // ServerStabilizationTime).
     [Theory]
     [MemberData(nameof(StabilizationTime))]
-    public void Stabilization_time_starts_late(string name)
+    public void Stabilization_time_applies_only_after_autopilot_has_run_that_long(string name)
     {
         VectorTable.Case one = VectorTable.Load("stabilization-time", name);
         var config = new AutopilotConfig { ServerStabilizationTime = new(one.Input.Long("configured_ns")) };
@@ -294,7 +294,7 @@ public sealed class AutopilotVectorTests
     // Goal: the published dead servers are removed, in the published order (raft-autopilot v0.1.6, pruneDeadServers).
     [Theory]
     [MemberData(nameof(Prune))]
-    public void Dead_servers_go_within_the_limits(string name)
+    public void Dead_servers_are_removed_within_the_limits(string name)
     {
         VectorTable.Case one = VectorTable.Load("prune-dead-servers", name);
         AutopilotInputs inputs = Inputs() with

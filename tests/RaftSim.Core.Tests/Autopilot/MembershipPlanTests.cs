@@ -55,7 +55,7 @@ public sealed class MembershipPlanTests
     [InlineData("a voter 1, b staging 2, c nonvoter 3", "b 3", "Remove c, AddVoter b 3, prune")]
     [InlineData("a voter 1, b voter 2, c voter 3, d nonvoter 4", "d 3", "Remove c, AddNonVoter d 3, prune")]
     [InlineData("a voter 1, b nonvoter 2, c nonvoter 3, d nonvoter 2", "e 2", "Remove b, Remove d, AddNonVoter e 2, prune")]
-    public void It_takes_these_changes_to_let_a_server_in(string cluster, string server, string changes) =>
+    public void Admitting_a_server_takes_the_expected_changes(string cluster, string server, string changes) =>
         Assert.Equal(changes, Done(Plan(cluster, server)));
 
     // Goal: an addition never removes more voters than the quorum of all voters can spare; non-voters do not count.
@@ -80,12 +80,12 @@ public sealed class MembershipPlanTests
     [InlineData("Remove b", "Remove b, failed")]
     [InlineData("Remove n", "Remove b, Remove n, failed")]
     [InlineData("AddNonVoter x 9", "Remove b, Remove n, AddNonVoter x 9, failed")]
-    public void A_change_that_fails_ends_it_without_a_prune(string failing, string changes) =>
+    public void A_failed_change_ends_the_plan_without_a_prune(string failing, string changes) =>
         Assert.Equal(changes, Done(Plan("n nonvoter 9, b voter 9, c voter 1, d voter 2", "x 9"), failing));
 
     // Goal: adding a server to a configuration that cannot be read fails with the error of reading it.
     [Fact]
-    public void Nobody_is_added_to_a_configuration_that_cannot_be_read()
+    public void No_server_is_added_to_a_configuration_that_cannot_be_read()
     {
         MembershipPlan plan = AutopilotEngine.PlanAddServer([], new("a"), new("1"), "gone");
 
@@ -99,12 +99,12 @@ public sealed class MembershipPlanTests
     [InlineData("b", "Remove b")]
     [InlineData("s", "Remove s")]
     [InlineData("c", "")]
-    public void Whoever_is_there_is_removed(string id, string changes) => Assert.Equal(
+    public void A_server_in_the_configuration_can_be_removed(string id, string changes) => Assert.Equal(
         changes, Done(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3"), new(id))));
 
     // Goal: a server without an id cannot be added.
     [Fact]
-    public void Whoever_is_added_needs_an_id() =>
+    public void A_server_to_add_needs_an_id() =>
         Assert.Throws<ArgumentException>(() => AutopilotEngine.PlanAddServer([], default, new("1")));
 
     private static void Hold(JsonElement expected, MembershipPlan plan)

@@ -79,7 +79,7 @@ internal sealed class PolicyModel
     }
 
     /// <summary>
-    /// Lets time pass and carries out the policy's changes until it wants no more. Optionally prunes dead servers.
+    /// Lets time pass and carries out the policy's changes until it plans none. Optionally prunes dead servers.
     /// </summary>
     public PolicyModel Settle(bool prunes = false)
     {

@@ -37,7 +37,7 @@ public sealed class PolicyPropertyTests
     // Goal: the policy comes to rest, and no action on the way lowers the failure tolerance below both the previous and
     // the final value.
     [Fact]
-    public void No_step_costs_more_failure_tolerance_than_the_end() => Check((model, _) =>
+    public void No_step_lowers_the_failure_tolerance_below_its_final_value() => Check((model, _) =>
     {
         bool waits = model.State.Upgrade!.Status == UpgradeStatus.AwaitNewVoters;
         model.Settle();
@@ -60,7 +60,7 @@ public sealed class PolicyPropertyTests
     // zones. While an upgrade waits, only older servers and those that already vote count; after it, older ones are
     // standbys for their zones.
     [Fact]
-    public void At_rest_each_zone_has_one_voter() => Check((model, _) =>
+    public void In_the_steady_state_each_zone_has_one_voter() => Check((model, _) =>
     {
         model.Settle();
         UpgradeInfo upgrade = model.State.Upgrade!;
@@ -110,7 +110,7 @@ public sealed class PolicyPropertyTests
 
     // Goal: at rest no read replica votes, unless the other voters have no majority without it.
     [Fact]
-    public void At_rest_no_read_replica_votes() => Check((model, _) =>
+    public void In_the_steady_state_no_read_replica_votes() => Check((model, _) =>
     {
         model.Settle();
         ModelServer[] others = [.. model.Servers.Where(server => server is { Votes: true, IsReplica: false })];
@@ -123,7 +123,7 @@ public sealed class PolicyPropertyTests
     // Goal: in a healthy cluster at rest, any FailureTolerance voters can die at once and leave a majority, but not one
     // more.
     [Fact]
-    public void Failure_tolerance_is_what_killing_shows() => Check((model, _) =>
+    public void Failure_tolerance_matches_the_result_of_killing_servers() => Check((model, _) =>
     {
         Revive(model);
         int tolerance = model.State.FailureTolerance;
@@ -135,7 +135,7 @@ public sealed class PolicyPropertyTests
     // Goal: OptimisticFailureTolerance is the largest number of deaths that the cluster survives in the best order.
     // Other servers have time to take over in between, and dead servers are not removed.
     [Fact]
-    public void Optimistic_failure_tolerance_is_what_the_best_order_shows() => Check(
+    public void Optimistic_failure_tolerance_matches_the_best_order_of_failures() => Check(
         (model, _) =>
         {
             Revive(model);
@@ -184,7 +184,7 @@ public sealed class PolicyPropertyTests
 
     // Goal: without zones, replicas and other versions, the policy decides like that of the community editions.
     [Fact]
-    public void Without_tags_it_decides_as_the_community_does() => Check((model, _) =>
+    public void Without_tags_the_policy_decides_like_the_community_edition() => Check((model, _) =>
     {
         model.Servers.ForEach(server => (server.Zone, server.Version, server.IsReplica) = ("", "1.0.0", false));
         (AutopilotInputs inputs, AutopilotState state) = model.Snapshot();

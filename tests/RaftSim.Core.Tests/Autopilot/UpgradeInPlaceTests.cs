@@ -11,7 +11,7 @@ public sealed class UpgradeInPlaceTests
     // that. It keeps the vote until as many newer servers vote as there were voters, and the returning server becomes a
     // voter again.
     [Fact]
-    public void An_old_server_keeps_its_vote_until_all_that_voted_are_replaced()
+    public void An_old_server_keeps_its_vote_until_all_former_voters_are_replaced()
     {
         PolicyModel model = PolicyModel.Of("s1 leader 1.1.0; s3 voter 1.0.0");
         model.Upgrade = new(3, "1.1.0");
@@ -42,7 +42,7 @@ public sealed class UpgradeInPlaceTests
     [Theory]
     [InlineData("a2 nonvoter zone=a 1.1.0", "a1 a2 b1")]
     [InlineData("a2 nonvoter zone=a 1.1.0; b2 nonvoter zone=b 1.1.0", "a1 a2 b1")]
-    public void A_newer_server_stands_in_for_a_lost_zone(string newer, string expected)
+    public void A_newer_server_replaces_a_lost_zone(string newer, string expected)
     {
         PolicyModel model = PolicyModel.Of($"a1 leader zone=a; b1 voter zone=b; c1 voter zone=c; {newer}");
         model.Kill("c1");
@@ -63,7 +63,7 @@ public sealed class UpgradeInPlaceTests
 
     // Goal: leadership also stays with an old server until there are enough newer ones.
     [Fact]
-    public void Leadership_stays_until_all_that_voted_are_replaced()
+    public void Leadership_stays_until_all_former_voters_are_replaced()
     {
         PolicyModel model = PolicyModel.Of("s1 voter 1.1.0; s3 leader 1.0.0");
         model.Upgrade = new(3, "1.1.0");
@@ -72,7 +72,7 @@ public sealed class UpgradeInPlaceTests
 
     // Goal: the next upgrade replaces the present voters, which may be more than there were before the last one.
     [Fact]
-    public void The_next_upgrade_replaces_the_voters_that_there_are()
+    public void The_next_upgrade_replaces_the_current_voters()
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader 1.1.0; s2 voter 1.1.0; s3 voter 1.1.0; s4 nonvoter 1.2.0; s5 nonvoter 1.2.0; s6 nonvoter 1.2.0");
@@ -85,7 +85,7 @@ public sealed class UpgradeInPlaceTests
     [Theory]
     [InlineData("s6", "s1 s2 s3 s4 s5")]
     [InlineData("s5", "s1 s2 s3 s5")]
-    public void An_upgrade_after_a_return_to_older_versions_replaces_the_voters_that_there_are(string unknown, string expected)
+    public void An_upgrade_after_a_downgrade_replaces_the_current_voters(string unknown, string expected)
     {
         PolicyModel model = PolicyModel.Of(
             "s1 leader 1.1.0; s2 voter 1.1.0; s3 voter 1.1.0; s4 voter 1.0.0; s5 voter 1.0.0; s6 nonvoter replica 1.0.0");

@@ -53,7 +53,7 @@ public sealed class ConfigurationChangePropertyTests
     // Goal: after any changes, the servers and the answer to each change match the naive rules, even in a full
     // configuration. §4.1, docs/RAFT.md.
     [Fact]
-    public void Changes_make_what_the_naive_rules_say()
+    public void Changes_match_a_naive_model()
     {
         List<ProposeResult?> results = [];
         Prop.ForAll(Voters, AnyChanges, (voters, changes) => Compare(First(voters), changes, results)).Check(Runs);
@@ -70,7 +70,7 @@ public sealed class ConfigurationChangePropertyTests
     // Goal: every majority before a change overlaps every majority after it. There is always a voter, no server is
     // listed twice, and a refused change leaves the same configuration object. §4.1, figure 4.3.
     [Fact]
-    public void Majorities_before_and_behind_a_change_overlap() => Prop.ForAll(
+    public void Majorities_before_and_after_a_change_overlap() => Prop.ForAll(
         Voters, AnyChanges,
         (voters, changes) =>
         {
@@ -91,7 +91,7 @@ public sealed class ConfigurationChangePropertyTests
     // Goal: the history returns the same as a list of all configurations: the one in force at every index that is still
     // covered, even after truncations, compaction, and a snapshot that replaces the log. §4.1.
     [Fact]
-    public void The_history_is_what_a_plain_list_would_be() => Prop.ForAll(
+    public void The_history_matches_a_plain_list() => Prop.ForAll(
         Events.ToArbitrary().Array(),
         events =>
         {

@@ -22,7 +22,7 @@ public sealed class ConfigurationRulesTests
 
     // Goal: a server with a new address keeps its position, its suffrage and the index at which it was added.
     [Fact]
-    public void A_new_address_of_a_present_server_changes_only_that()
+    public void A_new_address_for_an_existing_server_changes_nothing_else()
     {
         Assert.Equal(ProposeResult.Accepted, Add(2, 9, 2, out Configuration changed));
         Assert.Equal(
@@ -97,7 +97,7 @@ public sealed class ConfigurationRulesTests
 
     // Goal: a removal without a return forgets a server that had been removed for its silence. It changes no other server.
     [Fact]
-    public void A_silent_server_can_be_given_up()
+    public void A_silent_server_can_be_abandoned()
     {
         ConfigurationChange removal = new(ConfigurationChangeKind.Remove, TestCluster.Id(3));
         Assert.Equal(
@@ -171,7 +171,7 @@ public sealed class ConfigurationRulesTests
 
     // Goal: the size of a configuration is limited.
     [Fact]
-    public void A_full_configuration_takes_no_more()
+    public void A_full_configuration_accepts_no_further_servers()
     {
         var full = new Configuration(
             Enumerable.Range(1, Limits.ConfigurationServersMax).Select(i => TestCluster.Configured(i)).ToArray());
@@ -182,7 +182,7 @@ public sealed class ConfigurationRulesTests
 
     // Goal: an invalid change is the caller's mistake and throws.
     [Fact]
-    public void Senseless_changes_are_thrown_back()
+    public void Invalid_changes_throw()
     {
         Assert.Throws<ArgumentException>(
             () => ConfigurationRules.Apply(Start, new(ConfigurationChangeKind.Remove, default), At, out _));

@@ -11,7 +11,7 @@ public sealed class DurabilityTests
     // Goal: a completion covers all batches up to it. Repeated and late completions change nothing, and one of a future
     // batch is an error.
     [Fact]
-    public void Completions_cover_all_before_them_and_never_go_back()
+    public void A_completion_covers_all_earlier_batches_and_never_goes_back()
     {
         var durability = new Durability(new LogIndex(3));
         for (ulong last = 4; last <= 6; last++)
@@ -29,7 +29,7 @@ public sealed class DurabilityTests
 
     // Goal: the completion of a batch whose entries were replaced does not count for the new entries. etcd issue 1690.
     [Fact]
-    public void A_completion_of_overwritten_entries_is_not_believed()
+    public void A_completion_of_overwritten_entries_is_ignored()
     {
         var durability = new Durability(new LogIndex(1));
         durability.Issue(new LogIndex(5));
@@ -61,7 +61,7 @@ public sealed class DurabilityTests
 
     // Goal: a message waits for exactly the batch that contains what it reports.
     [Fact]
-    public void Messages_wait_for_the_batch_they_rest_on()
+    public void Messages_wait_for_the_batch_that_they_depend_on()
     {
         var durability = new Durability(new LogIndex(3));
         Assert.Equal((0UL, 0UL), (durability.AfterHardState, durability.AfterEntries(new LogIndex(3))));
@@ -89,7 +89,7 @@ public sealed class DurabilityTests
 
     // Goal: any number of batches can be pending.
     [Fact]
-    public void Any_number_of_batches_may_be_under_way()
+    public void Any_number_of_batches_may_be_in_progress()
     {
         var durability = new Durability(LogIndex.Zero);
         for (ulong i = 1; i <= 100; i++)

@@ -7,7 +7,7 @@ public sealed class OutboxTests
 {
     // Goal: a message leaves once the batch that it depends on is durable, and messages leave in order.
     [Fact]
-    public void Messages_leave_when_their_batch_is_durable()
+    public void Messages_are_sent_when_their_batch_is_durable()
     {
         var outbox = new Outbox();
         for (ulong i = 1; i <= 40; i++)
@@ -71,7 +71,7 @@ public sealed class OutboxTests
 
     // Goal: when the term changes, waiting messages are dropped.
     [Fact]
-    public void A_new_term_drops_what_waits()
+    public void A_new_term_drops_the_waiting_messages()
     {
         var outbox = new Outbox();
         outbox.Post(Lone.AppendReply(2, 1, 7), 1, 0);

@@ -52,7 +52,7 @@ public sealed class ProgressPropertyTests
     // match never decreases and stays below the next index, and the entries in flight never exceed the window. §3.5,
     // §10.2.1.
     [Fact]
-    public void What_is_known_of_a_follower_is_what_a_plain_model_says()
+    public void The_progress_of_a_follower_matches_a_simple_model()
     {
         var taken = new SortedDictionary<(ProgressState, EventKind), int>();
         int fullest = 0;
@@ -83,7 +83,7 @@ public sealed class ProgressPropertyTests
     // Goal: no sequence of events makes the leader neglect a follower. Once the follower answers again, it soon has the
     // whole log. §3.5.
     [Fact]
-    public void A_follower_that_answers_catches_up_from_everywhere() => Prop.ForAll(
+    public void A_follower_that_replies_catches_up_from_any_state() => Prop.ForAll(
         Starts.ToArbitrary(), Events.ToArbitrary().Array(),
         (start, events) =>
         {

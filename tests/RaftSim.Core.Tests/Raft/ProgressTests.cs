@@ -108,7 +108,7 @@ public sealed class ProgressTests
     [InlineData(3)]
     [InlineData(8)]
     [InlineData(20)]
-    public void Inflights_free_in_order(int max)
+    public void Inflights_are_freed_in_order(int max)
     {
         var inflights = new Inflights(max);
         var model = new Queue<ulong>();

@@ -31,7 +31,7 @@ public sealed class QuorumTests
 
     // Goal: asking for the majority of no servers is an error.
     [Fact]
-    public void A_majority_of_nobody_is_refused() =>
+    public void A_quorum_of_zero_voters_is_refused() =>
         Assert.Throws<InvariantException>(() => Quorum.Reached(Span<LogIndex>.Empty));
 
     // Goal: an election is won by a majority of voters, each counted once, in any order. §3.4.

@@ -7,7 +7,7 @@ public sealed class RaftLogTests
 {
     // Goal: after any sequence of appends and truncations the log holds the same entries as a plain list. §3.5.
     [Property(MaxTest = 300, EndSize = 60, Replay = "1,7", QuietOnSuccess = true)]
-    public bool The_log_is_what_a_list_would_be(int[] steps)
+    public bool The_log_behaves_like_a_list(int[] steps)
     {
         var log = new RaftLog();
         var model = new List<LogEntry>();
@@ -60,7 +60,7 @@ public sealed class RaftLogTests
 
     // Goal: the search by term finds the same entry as a loop from the end. §3.5.
     [Property(MaxTest = 500, Replay = "1,7", QuietOnSuccess = true)]
-    public bool The_search_by_term_agrees_with_a_walk(byte[] steps, byte index, byte term)
+    public bool The_search_by_term_agrees_with_a_linear_scan(byte[] steps, byte index, byte term)
     {
         var log = new RaftLog();
         ulong t = 1;
@@ -81,7 +81,7 @@ public sealed class RaftLogTests
 
     // Goal: the log refuses calls that would corrupt it.
     [Fact]
-    public void Gaps_and_falling_terms_are_refused()
+    public void Gaps_and_decreasing_terms_are_refused()
     {
         RaftLog log = Filled(3, term: 2);
         Assert.Throws<InvariantException>(() => log.Append(Lone.Entry(5, 2)));

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Core.Tests.Raft;
 
 /// <summary>
-/// The five properties of figure 3.2 of the dissertation, and the properties of votes and commits behind them, checked
+/// The five properties of figure 3.2 of the dissertation, and the properties of votes and commits they rely on, checked
 /// against the whole history of a cluster.
 /// </summary>
 internal sealed class SafetyChecker(TestCluster cluster)

@@ -16,7 +16,7 @@ public sealed class ScenarioTests
     // events.
     [Theory]
     [MemberData(nameof(Stories))]
-    public void The_story_goes_as_it_is_written(string name)
+    public void The_scenario_produces_its_expected_output(string name)
     {
         string path = Path.Combine(Folder(), name);
         string text = File.ReadAllText(path);
@@ -32,7 +32,7 @@ public sealed class ScenarioTests
 
     // Goal: the scenarios exist, and each begins with a title that names its section of the dissertation.
     [Fact]
-    public void Every_story_has_a_title_and_names_its_section()
+    public void Every_scenario_has_a_title_and_names_its_section()
     {
         string[] files = Files();
         Assert.InRange(files.Length, StoriesMin, int.MaxValue);

@@ -21,7 +21,7 @@ public sealed class ApplyInPiecesTests
 
     // Goal: a long log that is applied again after a restart is not copied into one array of the same size.
     [Fact]
-    public void A_long_log_goes_to_the_state_machine_in_pieces_of_1000_in_order_and_whole()
+    public void A_long_log_is_applied_completely_and_in_order_in_batches_of_1000()
     {
         ServerNode first = Start(seed: 1);
         for (ulong request = 0; request < Commands; request++)

@@ -11,7 +11,7 @@ public sealed class ByteSnapshotTests
     [InlineData(1)]
     [InlineData(4)]
     [InlineData(100)]
-    public void A_state_goes_over_in_pieces(int size)
+    public void A_state_is_transferred_in_pieces(int size)
     {
         string state = "before";
         using ISnapshotSource source = ByteSnapshot.Of("something"u8.ToArray());

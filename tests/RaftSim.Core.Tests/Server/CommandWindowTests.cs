@@ -9,7 +9,7 @@ public sealed class CommandWindowTests
 
     // Goal: a copy of a command is recognised, even if other commands came in between.
     [Fact]
-    public void A_command_is_taken_once()
+    public void A_command_is_accepted_once()
     {
         Assert.True(_window.TryTake(Command(5)));
         Assert.True(_window.TryTake(Command(3)));
@@ -21,7 +21,7 @@ public sealed class CommandWindowTests
     // Goal: the numbers of different origins are independent, and so are those of one server before and after a
     // restart.
     [Fact]
-    public void Origins_and_incarnations_are_told_apart()
+    public void Origins_and_incarnations_are_distinguished()
     {
         Assert.True(_window.TryTake(Command(5)));
         Assert.True(_window.TryTake(Command(5) with { Incarnation = 2 }));
@@ -30,7 +30,7 @@ public sealed class CommandWindowTests
 
     // Goal: a command too old for the window is refused, because it may be a copy.
     [Fact]
-    public void A_command_behind_the_window_is_not_taken()
+    public void A_command_older_than_the_window_is_not_accepted()
     {
         Assert.True(_window.TryTake(Command(CommandWindow.Width + 10)));
         Assert.False(_window.TryTake(Command(10)));

@@ -14,7 +14,7 @@ public sealed class FirstClusterTests
 
     // Goal: a cluster forms once all listed servers have answered, are empty and have met each other.
     [Fact]
-    public void A_cluster_forms_when_everybody_is_empty_and_has_met_everybody()
+    public void A_cluster_forms_when_all_servers_are_empty_and_know_each_other()
     {
         _first.Heard(_b, Says(_a, _b, _c));
         _first.Heard(_c, Says(_a, _b, _c));
@@ -37,7 +37,7 @@ public sealed class FirstClusterTests
 
     // Goal: the servers must have met each other, not only the one that forms the cluster.
     [Fact]
-    public void A_cluster_waits_until_everybody_has_met_everybody()
+    public void A_cluster_waits_until_all_servers_know_each_other()
     {
         _first.Heard(_b, Says(_a, _b));
         _first.Heard(_c, Says(_a, _b, _c));
@@ -47,7 +47,7 @@ public sealed class FirstClusterTests
 
     // Goal: servers of different regions do not form a cluster, because they could not join one later either.
     [Fact]
-    public void No_cluster_forms_over_two_regions()
+    public void No_cluster_forms_across_two_regions()
     {
         _first.Heard(_b, Says(_a, _b, _c) with { Region = "eu" });
         _first.Heard(_c, Says(_a, _b, _c));
@@ -88,7 +88,7 @@ public sealed class FirstClusterTests
 
     // Goal: servers with different lists of peers never form a cluster.
     [Fact]
-    public void Servers_that_were_told_of_other_servers_do_not_form_a_cluster()
+    public void Servers_with_different_peer_lists_do_not_form_a_cluster()
     {
         _first.Heard(_b, Says(_a, _b, _c) with { PeerListHash = 1 });
         _first.Heard(_c, Says(_a, _b, _c));
@@ -99,7 +99,7 @@ public sealed class FirstClusterTests
     // Goal: all servers agree which one forms the cluster, and know which ones they have not met yet. So they need not
     // announce every change to all.
     [Fact]
-    public void Everybody_knows_who_writes_and_who_was_not_met()
+    public void Every_server_knows_the_founder_and_the_missing_peers()
     {
         FirstCluster other = new(_listed, _b, "global");
         Assert.Equal((_a.Address, _a.Address), (_first.Writer, other.Writer));
@@ -112,7 +112,7 @@ public sealed class FirstClusterTests
 
     // Goal: a list that was handed out never changes, because pending announcements refer to it.
     [Fact]
-    public void A_list_of_whom_was_met_is_never_written_to()
+    public void A_published_list_of_known_peers_is_never_modified()
     {
         IReadOnlyList<PeerIdentity> before = _first.MetPeers;
         _first.Heard(_c, Says());
@@ -144,7 +144,7 @@ public sealed class FirstClusterTests
 
     // Goal: a single listed server forms a cluster alone.
     [Fact]
-    public void A_single_server_forms_a_cluster_by_itself()
+    public void A_single_server_forms_a_cluster_alone()
     {
         FirstCluster single = new([new("s1", _a.Address)], _a, "global");
         Assert.Equal(1, single.TryForm(out _)?.VoterCount);

@@ -12,7 +12,7 @@ public sealed class LogContentsTests
     // Goal: the latest configuration is in force (dissertation §4.1), and settings have the same indexes as on a
     // server.
     [Fact]
-    public void The_last_of_each_counts()
+    public void The_latest_entry_of_each_kind_is_reported()
     {
         LogContents contents = Of(
             Entry(1, 1, Configured(1), Configured(2)), Noop(2, 2), Entry(3, 2, Initialize()), Entry(4, 2, User()),
@@ -41,7 +41,7 @@ public sealed class LogContentsTests
     // Goal: an entry that would stop a server is reported: a term lower than the one before, or bytes that are neither
     // a command nor a configuration.
     [Fact]
-    public void What_cannot_be_used_is_named()
+    public void An_unusable_entry_is_reported()
     {
         LogEntry first = Entry(1, 2, Configured(1));
         Assert.Equal((new LogIndex(2), "its term 1 comes after term 2"), Of(first, Noop(2, 1)).Problem);

@@ -24,7 +24,7 @@ public sealed class LogRestoreTests
     // Goal: only the commit replaces the settings and the machine's state with the saved ones, and the present sessions
     // stay. The settings count as written now, so a check-and-set with an old index fails.
     [Fact]
-    public void A_restore_changes_all_at_its_commit()
+    public void A_restore_takes_effect_at_its_commit()
     {
         Apply(Settings(7));
         Apply(new UserCommand("old"u8.ToArray()) { Id = _id, Time = default });
@@ -53,7 +53,7 @@ public sealed class LogRestoreTests
     [InlineData("a part is missing")]
     [InlineData("a part comes twice")]
     [InlineData("it was abandoned")]
-    public void A_restore_that_was_disturbed_changes_nothing(string disturbance)
+    public void An_interrupted_restore_changes_nothing(string disturbance)
     {
         Apply(new UserCommand("old"u8.ToArray()) { Id = _id, Time = default });
         byte[] saved = Content();
@@ -103,7 +103,7 @@ public sealed class LogRestoreTests
 
     // Goal: every server refuses invalid content, even if the state machine would accept anything.
     [Fact]
-    public void Content_that_is_no_state_is_refused()
+    public void Content_that_is_not_a_state_is_refused()
     {
         LogIndex restore = Begin();
         Write(restore, [0xff, 0xff, 0xff, 0xff, 1], 5);

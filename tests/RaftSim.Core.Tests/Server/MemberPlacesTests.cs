@@ -51,7 +51,7 @@ public sealed class MemberPlacesTests
     [InlineData("s1=a1 s4=b2", false)]
     [InlineData("s1=a1 s2=c2 s4=b2", false)]
     [InlineData("s1=a1 s2=b2 s4=a2", false)]
-    public void A_short_list_with_the_name_of_a_server_tells_where_it_is(string listed, bool counts)
+    public void A_short_list_that_names_a_server_gives_its_address(string listed, bool counts)
     {
         MemberPlaces places = Places(listed);
         ConfiguredServer joined = Server(2) with { JoinedAs = "s2.global" };

@@ -15,7 +15,7 @@ public sealed class MembershipRecoveryTests
     // snapshot. The new membership must come after the snapshot, or the server would drop it together with those
     // entries (dissertation §5.2).
     [Fact]
-    public void A_log_that_a_snapshot_replaces_begins_anew()
+    public void A_log_that_a_snapshot_replaces_is_restarted()
     {
         Configuration three = new([Configured(1), Configured(2), Configured(3)]);
         MemoryDisk disk = Folder(4, [Entry(1, 1, Configured(1), Configured(2), Configured(3)),
@@ -49,7 +49,7 @@ public sealed class MembershipRecoveryTests
     // Goal: the listed servers become voters and keep their identities. The term of the new entry is higher than any
     // used before, and the server votes for itself in it.
     [Fact]
-    public void The_listed_servers_go_on_as_they_were()
+    public void The_listed_servers_are_kept_unchanged()
     {
         ConfiguredServer late = Configured(3, Suffrage.NonVoter, addedAt: 2);
         MemoryDisk folder = Folder(
@@ -105,7 +105,7 @@ public sealed class MembershipRecoveryTests
 
     // Goal: the plan shows if the listed servers are a majority, which needs no recovery.
     [Fact]
-    public void A_majority_is_told_apart()
+    public void A_list_with_a_majority_is_recognized()
     {
         MemoryDisk folder = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
 

@@ -24,7 +24,7 @@ public sealed class RecordTableTests
 
     // Goal: if one index does not match, the command changes no record. Index 0 means that the record must not exist.
     [Fact]
-    public void A_command_is_done_whole_or_not_at_all()
+    public void A_command_is_applied_completely_or_not_at_all()
     {
         Write(new RecordWrite("a", Bytes("1")) { Cas = 0 });
         Assert.Equal(CommandEffect.RecordsKept, Write(new RecordWrite("b", Bytes("2")), new RecordWrite("a", null) { Cas = 0 }));
@@ -49,7 +49,7 @@ public sealed class RecordTableTests
 
     // Goal: a snapshot contains the records with their indexes.
     [Fact]
-    public void A_snapshot_holds_them()
+    public void A_snapshot_contains_the_records()
     {
         Write(new RecordWrite("a", Bytes("1")));
         Write(new RecordWrite("b", Bytes("2")));

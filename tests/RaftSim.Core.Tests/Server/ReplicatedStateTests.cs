@@ -22,7 +22,7 @@ public sealed class ReplicatedStateTests
 
     // Goal: a user's command reaches the state machine with all data of its entry.
     [Fact]
-    public void A_command_of_the_user_is_for_the_state_machine()
+    public void A_user_command_goes_to_the_state_machine()
     {
         UserCommand command = new(new byte[] { 7 }) { Id = _id, Time = new(5) };
 
@@ -33,7 +33,7 @@ public sealed class ReplicatedStateTests
 
     // Goal: the cluster time of session commands never decreases, whatever the clock of a new leader shows.
     [Fact]
-    public void A_command_of_a_session_carries_the_time_that_counts()
+    public void A_session_command_carries_the_cluster_time()
     {
         _state.Apply(Keep(9), new(1), new(1), out _);
 
@@ -104,7 +104,7 @@ public sealed class ReplicatedStateTests
 
     // Goal: a snapshot that ends before the state machine's part is refused and changes nothing.
     [Fact]
-    public void A_cut_snapshot_changes_nothing()
+    public void A_truncated_snapshot_changes_nothing()
     {
         ApplyMany(new Prng(2), 20);
         byte[] content = Content(100);
@@ -142,7 +142,7 @@ public sealed class ReplicatedStateTests
 
     // Goal: an impossible length is immediately reported as damage.
     [Fact]
-    public void An_absurd_length_is_damage()
+    public void An_absurd_length_is_reported_as_damage()
     {
         using ReplicatedRestore restore = _state.BeginRestore(_sessions);
 
@@ -153,7 +153,7 @@ public sealed class ReplicatedStateTests
 
     // Goal: without snapshots of the state machine there are no snapshots at all.
     [Fact]
-    public void A_state_machine_without_snapshots_has_none()
+    public void A_state_machine_without_snapshot_support_gives_no_snapshot()
     {
         _machine.TakesSnapshots = false;
 

@@ -36,5 +36,5 @@ public sealed class ServerAddressTests
 
     // Goal: two missing addresses are equal.
     [Fact]
-    public void None_is_the_same_as_none() => Assert.True(default(ServerAddress).IsSameAs(default));
+    public void Two_empty_addresses_are_the_same() => Assert.True(default(ServerAddress).IsSameAs(default));
 }

@@ -13,7 +13,7 @@ public sealed class ServerIdTests
     // Goal: ids are ordered by their UTF-8 bytes, as in the original programs. UTF-16 orders them differently: there a
     // surrogate pair is smaller than some of the code points that come before it.
     [Fact]
-    public void The_order_is_that_of_the_bytes()
+    public void Ids_are_ordered_by_their_bytes()
     {
         foreach (string left in Texts)
         {

@@ -53,7 +53,7 @@ public sealed class ServerOptionsTests
 
     // Goal: a null setting, which a configuration file can produce, gives an error that names the setting.
     [Fact]
-    public void A_setting_that_is_null_is_named()
+    public void A_setting_that_is_null_is_reported()
     {
         AssertRefused(_good with { Name = null! }, "Name null: must be letters");
         AssertRefused(_good with { Region = null! }, "Region null: must be letters");

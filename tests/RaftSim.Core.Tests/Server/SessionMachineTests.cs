@@ -32,7 +32,7 @@ public sealed class SessionMachineTests
     [InlineData(3, 7)]
     [InlineData(4096, 5)]
     [InlineData(5, 4096)]
-    public void A_snapshot_holds_both_as_of_one_moment(int readBytes, int writeBytes)
+    public void A_snapshot_captures_sessions_and_state_at_the_same_moment(int readBytes, int writeBytes)
     {
         SessionMachine machine = new(new Appender());
         machine.Apply(Entry(1, new(SessionVerb.Open, default, Duration.Seconds(9), default)));
@@ -65,7 +65,7 @@ public sealed class SessionMachineTests
 
     // Goal: an abandoned restore changes neither sessions nor state.
     [Fact]
-    public void A_restore_that_is_given_up_changes_nothing()
+    public void A_restore_that_is_abandoned_changes_nothing()
     {
         SessionMachine machine = new(new Appender());
         machine.Apply(Entry(1, new(SessionVerb.Open, default, Duration.Seconds(9), default)));

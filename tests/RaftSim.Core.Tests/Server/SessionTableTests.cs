@@ -44,7 +44,7 @@ public sealed class SessionTableTests
     // Goal: the table forgets a number once the caller has its answer, and never applies it afterwards, even if it
     // never did before.
     [Fact]
-    public void What_was_answered_is_forgotten_and_not_applied_any_more()
+    public void An_acknowledged_number_is_forgotten_and_never_applied_again()
     {
         Open(5);
         Assert.Null(Propose(6, 5, number: 1));
@@ -96,7 +96,7 @@ public sealed class SessionTableTests
 
     // Goal: keeping a session alive also forgets the numbers that the caller has answers to, as a command does.
     [Fact]
-    public void Keeping_forgets_what_was_answered()
+    public void A_keepalive_discards_acknowledged_answers()
     {
         Open(5);
         Assert.Null(Propose(6, 5, number: 1));
@@ -108,7 +108,7 @@ public sealed class SessionTableTests
 
     // Goal: if the answers are too long in total, the oldest are forgotten first, and the newest always stays.
     [Fact]
-    public void Answers_that_are_too_long_are_forgotten_the_oldest_first()
+    public void Answers_over_the_size_limit_are_forgotten_oldest_first()
     {
         Open(5);
         for (ulong number = 1; number <= 4; number++)
@@ -166,7 +166,7 @@ public sealed class SessionTableTests
 
     // Goal: the table agrees with an oracle that searches the whole history at every entry.
     [Fact]
-    public void It_agrees_with_looking_through_the_whole_past() => Prop.ForAll(
+    public void The_table_agrees_with_a_search_of_the_full_history() => Prop.ForAll(
         ArbMap.Default.ArbFor<byte[]>(),
         draws =>
         {

@@ -17,7 +17,7 @@ public sealed class SnapshotContentTests
     // Goal: state and manifest of any length are restored byte for byte. This includes every chunk boundary, and
     // manifests that end inside the first chunk, at its end, and in later chunks.
     [Fact]
-    public void What_is_taken_is_restored()
+    public void A_captured_snapshot_is_restored()
     {
         int atTheEnd = 0;
         for (int configuration = 0; configuration <= 4 * ChunkBytes; configuration++)
@@ -50,7 +50,7 @@ public sealed class SnapshotContentTests
 
     // Goal: a snapshot that ends inside its manifest restores nothing.
     [Fact]
-    public void A_cut_manifest_is_none()
+    public void A_truncated_manifest_is_not_accepted()
     {
         byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(Manifest(100)));
         for (int length = 0; length < prefix.Length; length++)
@@ -66,7 +66,7 @@ public sealed class SnapshotContentTests
     [InlineData(-1)]
     [InlineData(int.MaxValue)]
     [InlineData((64 << 20) + 1)]
-    public void An_absurd_length_is_damage(int length)
+    public void An_absurd_length_is_reported_as_damage(int length)
     {
         SnapshotRestore restore = new(1, Stored);
 

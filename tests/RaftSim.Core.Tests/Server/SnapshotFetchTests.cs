@@ -12,7 +12,7 @@ public sealed class SnapshotFetchTests
     // Goal: chunks may arrive in any order, twice, late, damaged, from another snapshot, or not at all. The fetch still
     // writes the snapshot in order, never requests more than the window, and repeats only requests for missing chunks.
     [Fact]
-    public void What_is_written_is_the_snapshot_in_order()
+    public void The_chunks_are_written_in_order()
     {
         int asked = 0;
         int chunks = 0;
@@ -30,7 +30,7 @@ public sealed class SnapshotFetchTests
 
     // Goal: before the fetch knows anything about a snapshot, it requests one chunk, once.
     [Fact]
-    public void The_first_chunk_is_asked_for_alone()
+    public void The_first_chunk_is_requested_alone()
     {
         SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
 
@@ -47,7 +47,7 @@ public sealed class SnapshotFetchTests
     [InlineData(64 << 10, 16)]
     [InlineData(1 << 20, 1)]
     [InlineData(4 << 20, 1)]
-    public void The_window_is_of_bytes(int chunkBytes, int wanted)
+    public void The_window_is_measured_in_bytes(int chunkBytes, int wanted)
     {
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), _last, chunkBytes);
         SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
@@ -142,7 +142,7 @@ public sealed class SnapshotFetchTests
     // Goal: an answer that the snapshot no longer exists, or an invalid answer, ends the fetch, at the beginning or
     // later.
     [Fact]
-    public void What_is_no_chunk_of_it_ends_the_fetch()
+    public void An_invalid_chunk_ends_the_fetch()
     {
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), _last, 64);
         byte[] good = Sealed(snapshot, 0, false);

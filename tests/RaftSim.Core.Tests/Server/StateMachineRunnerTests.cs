@@ -28,7 +28,7 @@ public sealed class StateMachineRunnerTests
 
     // Goal: a failed query is answered with the reason, and leaves nothing in the next answer.
     [Fact]
-    public void A_failed_query_is_only_an_answer()
+    public void A_failed_query_only_returns_an_error()
     {
         _machine.FailsIn = "query";
         QueryResult failed = _runner.Query(new byte[] { 1, 2 });
@@ -113,7 +113,7 @@ public sealed class StateMachineRunnerTests
 
     // Goal: a state machine without snapshots reports this, so that it is not asked again.
     [Fact]
-    public void A_machine_without_snapshots_is_told_apart_from_one_that_fails()
+    public void Missing_snapshot_support_is_distinguished_from_a_failure()
     {
         _machine.TakesSnapshots = false;
 
@@ -195,7 +195,7 @@ public sealed class StateMachineRunnerTests
     // Goal: in any order of steps, with and without failures, only a commit changes the state, and to exactly what was
     // written since the restore began. Everything that the state machine handed out is disposed exactly once.
     [Fact]
-    public void Any_order_of_steps_keeps_to_a_simple_model()
+    public void Any_order_of_steps_matches_a_simple_model()
     {
         int commits = 0;
         for (ulong seed = 1; seed <= 400; seed++)

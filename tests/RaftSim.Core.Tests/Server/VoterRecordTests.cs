@@ -19,7 +19,7 @@ public sealed class VoterRecordTests
 
     // Goal: a voter that leaves counts again when it returns, and one that has failed counts until an operator gives it up.
     [Fact]
-    public void Who_returns_counts_again()
+    public void A_voter_that_returns_counts_again()
     {
         Remove(3, isWanted: true);
         Assert.Equal(2, Recorded);
@@ -38,7 +38,7 @@ public sealed class VoterRecordTests
 
     // Goal: to give up a server that has been replaced, or that never voted, changes nothing while a voter reboots.
     [Fact]
-    public void Only_missed_voters_can_be_given_up()
+    public void Only_missed_voters_can_be_abandoned()
     {
         Add(4);
         Remove(4, isWanted: false);
@@ -56,7 +56,7 @@ public sealed class VoterRecordTests
 
     // Goal: a server that leaves when another one is there to take its place is replaced, and so is one that is replaced later.
     [Fact]
-    public void Who_has_been_replaced_does_not_count_again()
+    public void A_replaced_voter_does_not_count_again()
     {
         Add(4);
         Remove(1, isWanted: true);

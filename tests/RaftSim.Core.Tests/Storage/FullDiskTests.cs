@@ -86,7 +86,7 @@ public sealed class FullDiskTests
 
     // Goal: a segment that waits for space continues as soon as another operation shows that there is some.
     [Fact]
-    public void A_segment_that_waits_goes_on_when_another_file_finds_space()
+    public void A_segment_that_waits_continues_when_another_file_finds_space()
     {
         Open(StoredLogs.Options with { SegmentBytes = (2 << 20) + (128 << 10) });
         _isRefused = op => op.Kind == DiskOpKind.Preallocate && op.File.Name.EndsWith(".tmp", StringComparison.Ordinal);

@@ -16,7 +16,7 @@ public sealed class LogFuzzTests
 
     // Goal: no count, length or index in a segment throws or reserves memory.
     [Fact]
-    public void Any_segment_gives_a_log_or_one_line()
+    public void Any_segment_gives_a_log_or_a_one_line_error()
     {
         byte[] segment = Content(_log, _segment, 1_536);
         new Fuzz(BytesPerByte: 20, FixedBytes: 512 << 10) { Count = 10_000, LineMax = 1_500 }
@@ -25,7 +25,7 @@ public sealed class LogFuzzTests
 
     // Goal: the same for a snapshot. Its head can ask for one buffer of the largest chunk.
     [Fact]
-    public void Any_snapshot_file_gives_a_log_or_one_line()
+    public void Any_snapshot_file_gives_a_log_or_a_one_line_error()
     {
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), new(new(3), new(2)), SnapshotFormat.ChunkBytesMin);
         byte[] chunk = [.. new byte[SnapshotFormat.ChunkHeaderBytes], .. SnapshotPrefix.Of("a manifest"u8), 0, 0, 0, 0];

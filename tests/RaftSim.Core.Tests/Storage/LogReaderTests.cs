@@ -11,7 +11,7 @@ public sealed class LogReaderTests
 
     // Goal: the reader reports identity, state, segments and frames as they were written.
     [Fact]
-    public void A_log_is_told_as_it_was_written()
+    public void A_log_is_read_as_it_was_written()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
 
@@ -58,7 +58,7 @@ public sealed class LogReaderTests
 
     // Goal: the reader reports a file that a crash left unfinished.
     [Fact]
-    public void An_unfinished_segment_is_told()
+    public void An_unfinished_segment_is_reported()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Create, new("log-0000000000000004.seg.tmp")));
@@ -69,7 +69,7 @@ public sealed class LogReaderTests
     // Goal: the rest of a write that was never reported as durable is not damage. The reader reports it, and a server
     // drops it.
     [Fact]
-    public void A_torn_tail_is_no_damage()
+    public void A_torn_tail_is_not_damage()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         LogSegment last = StoredLogs.Read(disk).Segments[^1];
@@ -114,7 +114,7 @@ public sealed class LogReaderTests
 
     // Goal: a truncated header and a header of a later format are refused.
     [Fact]
-    public void A_bad_head_is_damage()
+    public void A_bad_header_is_damage()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Truncate, new(Second), Length: 100));
@@ -130,7 +130,7 @@ public sealed class LogReaderTests
 
     // Goal: a disk failure is reported with the file and the operation that failed.
     [Fact]
-    public void A_failing_disk_is_told()
+    public void A_failing_disk_is_reported()
     {
         LogReader reader = new(new MemoryDisk());
         reader.Open();

@@ -14,7 +14,7 @@ public sealed class LogReleaseTests
     // Goal: a release deletes exactly the segments without an entry after the index, oldest first, and makes each
     // deletion durable before the next.
     [Fact]
-    public void Segments_that_a_snapshot_holds_go_one_at_a_time()
+    public void Segments_that_a_snapshot_covers_are_deleted_one_at_a_time()
     {
         for (ulong through = 0; through <= 12; through++)
         {
@@ -67,7 +67,7 @@ public sealed class LogReleaseTests
     // Goal: a released log recovers the entries after its start, and cluster, term and vote, although their frames are
     // deleted.
     [Fact]
-    public void The_rest_of_a_released_log_comes_back()
+    public void The_rest_of_a_released_log_is_recovered()
     {
         WriteAheadLog log = OfEntries(12);
         log.Release(new(9));
@@ -83,7 +83,7 @@ public sealed class LogReleaseTests
 
     // Goal: a released log accepts more entries, in the same process and after a restart, and can be released again.
     [Fact]
-    public void A_released_log_goes_on()
+    public void A_released_log_accepts_appends()
     {
         WriteAheadLog log = OfEntries(12);
         log.Release(new(7));
@@ -120,7 +120,7 @@ public sealed class LogReleaseTests
     [InlineData(0)]
     [InlineData(2)]
     [InlineData(9)]
-    public void A_log_restarted_behind_a_place_comes_back(int more)
+    public void A_log_restarted_after_an_index_is_recovered(int more)
     {
         WriteAheadLog log = OfEntries(5);
         log.Append(new LogBatch(++_sequence, null, null, null, default) { RestartAt = new(new(100), new(4)) });
@@ -156,7 +156,7 @@ public sealed class LogReleaseTests
     // Goal: a later segment can cut entries from before its own beginning. Once the earlier segments are deleted, the
     // log starts with the entry that replaced the first one cut.
     [Fact]
-    public void A_cut_from_before_what_is_left_comes_back()
+    public void A_truncation_before_the_remaining_entries_is_recovered()
     {
         WriteAheadLog log = OfEntries(12);
         log.Append(new(++_sequence, null, new HardState(new(3), default), new LogIndex(5), StoredLogs.Entries(5, 3, "e", "f")));
@@ -202,7 +202,7 @@ public sealed class LogReleaseTests
 
     // Goal: a log that ends with a cut below its start, without later entries, can be recovered.
     [Fact]
-    public void A_cut_below_the_start_with_nothing_behind_comes_back()
+    public void A_truncation_below_the_start_with_no_later_entries_is_recovered()
     {
         WriteAheadLog log = OfEntries(12);
         log.Append(new(++_sequence, null, null, new LogIndex(5), default));
@@ -236,7 +236,7 @@ public sealed class LogReleaseTests
 
     // Goal: a segment missing after the released ones is still refused.
     [Fact]
-    public void A_gap_behind_the_start_is_refused()
+    public void A_gap_after_the_start_is_refused()
     {
         WriteAheadLog log = OfEntries(12);
         log.Release(new(4));

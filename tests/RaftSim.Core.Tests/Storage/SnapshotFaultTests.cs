@@ -31,7 +31,7 @@ public sealed class SnapshotFaultTests
 
     // Goal: operations still pending from an attempt that a full disk ended do not fail the server or the next attempt.
     [Fact]
-    public void A_full_disk_is_no_failure_of_the_next_attempt()
+    public void A_full_disk_does_not_affect_the_next_attempt()
     {
         SnapshotRig rig = SnapshotRig.Opened();
         rig.Fault = op => op.Kind == DiskOpKind.Write ? DiskStatus.Full : DiskStatus.Ok;
@@ -53,7 +53,7 @@ public sealed class SnapshotFaultTests
     [InlineData(DiskOpKind.Write)]
     [InlineData(DiskOpKind.Sync)]
     [InlineData(DiskOpKind.Rename)]
-    public void A_vanished_file_is_never_called_finished(DiskOpKind kind)
+    public void A_vanished_file_is_never_reported_as_finished(DiskOpKind kind)
     {
         SnapshotRig rig = SnapshotRig.Opened();
         rig.Fault = op => op.Kind == kind ? DiskStatus.NotFound : DiskStatus.Ok;
@@ -67,7 +67,7 @@ public sealed class SnapshotFaultTests
 
     // Goal: any other failure is reported once, with the file and the operation, and is final.
     [Fact]
-    public void Any_other_failure_is_told_once()
+    public void Any_other_failure_is_reported_once()
     {
         foreach (DiskOpKind kind in Enum.GetValues<DiskOpKind>())
         {
@@ -150,7 +150,7 @@ public sealed class SnapshotFaultTests
     // Goal: the store refuses a snapshot of another server or disk, and one that does not match its file name, and says
     // why.
     [Fact]
-    public void What_does_not_belong_here_is_refused()
+    public void A_snapshot_that_does_not_belong_to_the_log_is_refused()
     {
         string head = $"{FileOf5}, offset 0: ";
         Assert.Equal(
@@ -169,7 +169,7 @@ public sealed class SnapshotFaultTests
 
     // Goal: a header of a later version, of another kind of file, or a truncated one is refused with a reason.
     [Fact]
-    public void A_head_that_cannot_be_read_is_refused()
+    public void A_header_that_cannot_be_read_is_refused()
     {
         string head = $"{FileOf5}, offset 0: ";
         MemoryDisk version = Stored();
@@ -191,7 +191,7 @@ public sealed class SnapshotFaultTests
 
     // Goal: a snapshot with any bit of its header flipped is refused.
     [Fact]
-    public void A_flipped_bit_in_the_head_is_refused()
+    public void A_flipped_bit_in_the_header_is_refused()
     {
         for (int at = 0; at < 512; at++)
         {

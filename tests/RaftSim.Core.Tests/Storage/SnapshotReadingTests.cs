@@ -14,7 +14,7 @@ public sealed class SnapshotReadingTests
 
     // Goal: the reader reads every chunk and reports the snapshot as it was written, and the log may begin after it.
     [Fact]
-    public void A_snapshot_is_told_as_it_was_written()
+    public void A_snapshot_is_read_as_it_was_written()
     {
         MemoryDisk disk = Folder();
         StoredLogs.Do(disk, new(1, DiskOpKind.Delete, new(First)));

@@ -16,7 +16,7 @@ public sealed class SnapshotStoreTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(5)]
-    public void A_snapshot_comes_back_chunk_by_chunk(int chunks)
+    public void A_snapshot_is_read_back_chunk_by_chunk(int chunks)
     {
         SnapshotRig rig = SnapshotRig.Opened();
         Assert.Null(rig.Store.Current);
@@ -116,7 +116,7 @@ public sealed class SnapshotStoreTests
     // Goal: beginning another snapshot abandons the unfinished one, and late completions of the old one do not count
     // for the new one.
     [Fact]
-    public void Another_snapshot_takes_over_from_one_under_way()
+    public void Another_snapshot_takes_over_from_one_in_progress()
     {
         SnapshotRig rig = SnapshotRig.Opened();
         rig.Store.Create(Of5);
@@ -132,7 +132,7 @@ public sealed class SnapshotStoreTests
     // Goal: a snapshot abandoned during its rename can be fetched again under the same name. The store once treated the
     // new file as an old one and deleted the only snapshot.
     [Fact]
-    public void A_snapshot_given_up_while_renamed_can_be_written_again()
+    public void A_snapshot_abandoned_during_its_rename_can_be_written_again()
     {
         for (int steps = 0; steps < 2; steps++)
         {
@@ -160,7 +160,7 @@ public sealed class SnapshotStoreTests
     // Goal: the file of a snapshot abandoned during its rename is deleted when the next snapshot is complete, even if
     // that one covers less.
     [Fact]
-    public void A_snapshot_given_up_while_renamed_goes_with_the_next()
+    public void A_snapshot_abandoned_during_its_rename_is_deleted_with_the_next_one()
     {
         SnapshotRig rig = SnapshotRig.Opened();
         rig.Store.Create(Of9);
@@ -181,7 +181,7 @@ public sealed class SnapshotStoreTests
     // Goal: if a crash leaves two complete snapshots, the newest counts. The other is deleted once the newest has
     // proved good.
     [Fact]
-    public void Of_two_whole_snapshots_the_newest_counts()
+    public void The_newer_of_two_complete_snapshots_is_used()
     {
         MemoryDisk disk = OfTwo();
 
@@ -198,7 +198,7 @@ public sealed class SnapshotStoreTests
 
     // Goal: of two snapshots that end at the same index, the one of the later term counts.
     [Fact]
-    public void Of_one_index_the_later_term_counts()
+    public void At_the_same_index_the_snapshot_of_the_later_term_is_used()
     {
         SnapshotRig first = SnapshotRig.Opened();
         first.Write(SnapshotRig.Snapshot(5, 1, 0x1f));

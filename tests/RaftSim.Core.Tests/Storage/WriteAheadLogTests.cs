@@ -11,7 +11,7 @@ public sealed class WriteAheadLogTests
 
     // Goal: everything that a batch can hold is recovered unchanged (dissertation figure 3.1, persistent state).
     [Fact]
-    public void Batches_come_back_after_reopening()
+    public void Batches_are_recovered_after_reopening()
     {
         WriteAheadLog log = Opened();
         log.Append(new(1, new ClusterId(7, 8), new HardState(new(2), S1), null, Entries(1, "a", "", "ccc")));
@@ -55,7 +55,7 @@ public sealed class WriteAheadLogTests
 
     // Goal: all batches that arrive during a write share the next write and sync (group commit).
     [Fact]
-    public void Batches_gather_behind_a_write()
+    public void Batches_accumulate_during_a_write()
     {
         CountingDisk disk = new(_disk);
         WriteAheadLog log = new(disk, Options);

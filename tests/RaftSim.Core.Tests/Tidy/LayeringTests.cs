@@ -35,7 +35,7 @@ public sealed class LayeringTests
     [InlineData("Storage", "return message.Raft.Kind;", false)]
     [InlineData("Storage", "if (found is { Server.Name: not null })", false)]
     [InlineData("Storage", "namespace RaftSim.Storage;", false)]
-    public void A_use_of_another_folder_is_seen(string folder, string line, bool isBad)
+    public void A_use_of_another_folder_is_detected(string folder, string line, bool isBad)
     {
         string file = $"src/RaftSim.Core/{(folder.Length == 0 ? "" : $"{folder}/")}A.cs";
 
@@ -56,7 +56,7 @@ public sealed class LayeringTests
     [InlineData("RaftSim.Simulation", "RaftSim.Runtime", "RaftSim.Simulation -> RaftSim.Runtime")]
     [InlineData("RaftSim.Core", "RaftSim.Http", "RaftSim.Core -> RaftSim.Http")]
     [InlineData("RaftSim.Gadget", "RaftSim.Core", "RaftSim.Gadget has no rule")]
-    public void A_stray_reference_is_seen(string project, string reference, string found) =>
+    public void A_stray_reference_is_detected(string project, string reference, string found) =>
         Assert.Equal(found, string.Join('\n', LayeringRules.StrayReferences(project, [reference])));
 
     // Goal: Core depends on one package only, the one for the wire format.
@@ -84,7 +84,7 @@ public sealed class LayeringTests
     [Theory]
     [InlineData("RaftSim.Core")]
     [InlineData("RaftSim.Simulation")]
-    public void What_decides_counts_with_overflow_checks(string project) => Assert.Equal(
+    public void Consensus_code_is_built_with_overflow_checks(string project) => Assert.Equal(
         "true", Load($"src/{project}/{project}.csproj").Descendants("CheckForOverflowUnderflow").Single().Value);
 
     private static XDocument Load(string file) => XDocument.Load(Path.Combine(SourceTree.Root, file));

@@ -7,7 +7,7 @@ public sealed class SignatureRuleTests
 {
     // Goal: the rule examines fields, parameters, return types, loops and the variables that lambdas capture.
     [Fact]
-    public void What_is_not_deterministic_is_seen()
+    public void Nondeterministic_code_is_detected()
     {
         Type[] types = [typeof(Undetermined), .. typeof(Undetermined).GetNestedTypes(System.Reflection.BindingFlags.NonPublic)];
 
@@ -27,13 +27,13 @@ public sealed class SignatureRuleTests
 
     // Goal: where files are allowed, so that traces can be written, the rule accepts them.
     [Fact]
-    public void Files_are_seen_unless_they_are_allowed() => Assert.DoesNotContain(
+    public void Files_are_detected_unless_they_are_allowed() => Assert.DoesNotContain(
         SignatureRules.Undetermined([typeof(Undetermined)], mayUseFiles: true),
         line => line.EndsWith("Stream", StringComparison.Ordinal));
 
-    // Goal: the rule finds static fields that can be assigned or modified, even behind a read-only view.
+    // Goal: the rule finds static fields that can be assigned or modified, even if their type is a read-only view.
     [Fact]
-    public void A_static_that_changes_is_seen() => Assert.Equal(
+    public void A_static_that_changes_is_detected() => Assert.Equal(
         [
             "Count can be assigned", "Names can be changed inside", "Order can be changed inside",
             "Shared can be changed inside", "View can be changed inside",
@@ -42,7 +42,7 @@ public sealed class SignatureRuleTests
 
     // Goal: the rule finds open classes, and accepts sealed, static and closed ones.
     [Fact]
-    public void An_open_class_is_seen() => Assert.Equal(
+    public void An_open_class_is_detected() => Assert.Equal(
         [typeof(Open).FullName!, typeof(OpenAbstract).FullName!],
         SignatureRules.OpenClasses([typeof(Open), typeof(OpenAbstract), typeof(Closed), typeof(Sealed), typeof(Helping)]));
 

@@ -9,7 +9,7 @@ public sealed class SourceRuleTests
     [Theory]
     [InlineData(130, 0)]
     [InlineData(131, 1)]
-    public void A_long_line_is_seen(int length, int found) =>
+    public void A_long_line_is_detected(int length, int found) =>
         Assert.Equal(found, SourceRules.LongLines("a.cs", [new('x', length)]).Count());
 
     // Goal: the rule finds work left for later, and accepts words that only look like it.
@@ -17,14 +17,14 @@ public sealed class SourceRuleTests
     [InlineData("// TODO: retry", true)]
     [InlineData("throw new NotImplementedException();", true)]
     [InlineData("int hacks = 1;", false)]
-    public void What_is_left_for_later_is_seen(string line, bool isBad) => AssertOne(SourceRules.LeftForLater, line, isBad);
+    public void A_todo_marker_is_detected(string line, bool isBad) => AssertOne(SourceRules.LeftForLater, line, isBad);
 
     // Goal: the rule finds a meaningless name in the declaration of a type, and only there.
     [Theory]
     [InlineData("internal sealed class LogManager", true)]
     [InlineData("public interface IDiskBase", true)]
     [InlineData("public sealed class Database", false)]
-    public void An_empty_name_is_seen(string line, bool isBad) => AssertOne(SourceRules.EmptyNames, line, isBad);
+    public void An_empty_name_is_detected(string line, bool isBad) => AssertOne(SourceRules.EmptyNames, line, isBad);
 
     // Goal: the rule finds every way to wait for time or to skip a test.
     [Theory]
@@ -35,7 +35,7 @@ public sealed class SourceRuleTests
     [InlineData("while (DateTime.UtcNow < end)", true)]
     [InlineData("await arrived.Task;", false)]
     [InlineData("await Task.Delay(Timeout.InfiniteTimeSpan, cancelled);", false)]
-    public void A_sleep_is_seen(string line, bool isBad) => AssertOne(SourceRules.Sleeps, line, isBad);
+    public void A_sleep_is_detected(string line, bool isBad) => AssertOne(SourceRules.Sleeps, line, isBad);
 
     // Goal: the rule finds randomness without a seed.
     [Theory]
@@ -45,7 +45,7 @@ public sealed class SourceRuleTests
     [InlineData("}).QuickCheckThrowOnFailure();", true)]
     [InlineData("var prng = new Prng(seed);", false)]
     [InlineData("[Property(MaxTest = 300, Replay = \"1,7\")]", false)]
-    public void Chance_without_a_seed_is_seen(string line, bool isBad) => AssertOne(SourceRules.Chance, line, isBad);
+    public void Unseeded_randomness_is_detected(string line, bool isBad) => AssertOne(SourceRules.Chance, line, isBad);
 
     // Goal: the rule finds floating-point numbers in code, and accepts them in comments.
     [Theory]
@@ -54,7 +54,7 @@ public sealed class SourceRuleTests
     [InlineData("long root = (long)Math.Sqrt(n);", true)]
     [InlineData("// A double would round here.", false)]
     [InlineData("long doubled = 2 * Math.Max(a, b);", false)]
-    public void Floating_point_is_seen(string line, bool isBad) => AssertOne(SourceRules.FloatingPoint, line, isBad);
+    public void Floating_point_is_detected(string line, bool isBad) => AssertOne(SourceRules.FloatingPoint, line, isBad);
 
     // Goal: the rule finds a decision that depends on a text, and accepts showing one.
     [Theory]
@@ -62,7 +62,8 @@ public sealed class SourceRuleTests
     [InlineData("Mark(state, Has(error.Text, \" is not open\"));", true)]
     [InlineData("if (raised.Text is \"\")", true)]
     [InlineData("throw new ViolationException(Name, $\"it answered {error.Text}\");", false)]
-    public void A_decision_by_a_text_is_seen(string line, bool isBad) => AssertOne(SourceRules.ReadTexts, line, isBad);
+    public void A_decision_based_on_message_text_is_detected(string line, bool isBad) =>
+        AssertOne(SourceRules.ReadTexts, line, isBad);
 
     // Goal: the rule finds a number as the key of a value or as a part, and accepts numbers that are no keys.
     [Theory]
@@ -72,7 +73,7 @@ public sealed class SourceRuleTests
     [InlineData("Prng luck = draw.At(2).Stream();", true)]
     [InlineData("bool isSlow = draw.PerMille(MessageKey.IsSlow, 500);", false)]
     [InlineData("int bit = (int)prng.Below(8);", false)]
-    public void An_unnamed_key_is_seen(string line, bool isBad) => AssertOne(SourceRules.UnnamedKeys, line, isBad);
+    public void An_unnamed_key_is_detected(string line, bool isBad) => AssertOne(SourceRules.UnnamedKeys, line, isBad);
 
     // Goal: the rule finds a home folder, and accepts a path of the API.
     [Theory]
@@ -80,7 +81,7 @@ public sealed class SourceRuleTests
     [InlineData("See C:\\Users\\ann.", true)]
     [InlineData("GET /v1/operator/raft/configuration", false)]
     [InlineData("https://example.org/home/page", false)]
-    public void A_path_of_one_machine_is_seen(string line, bool isBad) => AssertOne(SourceRules.MachinePaths, line, isBad);
+    public void A_machine_specific_path_is_detected(string line, bool isBad) => AssertOne(SourceRules.MachinePaths, line, isBad);
 
     // Goal: the rule finds a namespace that does not match its folder. For Core the expected namespace lacks the part
     // "Core".
@@ -93,7 +94,7 @@ public sealed class SourceRuleTests
     [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim.Http;", false)]
     [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim;", true)]
     [InlineData("src/RaftSim.Http/A.cs", "namespace RaftSim.Http.Nomad;", true)]
-    public void A_namespace_of_another_folder_is_seen(string file, string line, bool isBad) =>
+    public void A_namespace_of_another_folder_is_detected(string file, string line, bool isBad) =>
         Assert.Equal(isBad ? 1 : 0, SourceRules.OtherNamespace(file, ["using System;", line]).Count());
 
     // Goal: every test needs a comment with its goal, and other comments do not count.
@@ -102,7 +103,7 @@ public sealed class SourceRuleTests
     [InlineData("// Goal: it counts,\n// and goes on counting.", false)]
     [InlineData("// It counts.", true)]
     [InlineData("", true)]
-    public void A_test_without_a_goal_is_seen(string comment, bool isBad) => Assert.Equal(
+    public void A_test_without_a_goal_is_detected(string comment, bool isBad) => Assert.Equal(
         isBad ? 1 : 0,
         SourceRules.TestsWithoutGoal("a.cs", [.. $"{comment}\n[Fact]\npublic void It_counts()".Split('\n')]).Count());
 
@@ -111,7 +112,7 @@ public sealed class SourceRuleTests
     [InlineData("public void It_counts() =>", false)]
     [InlineData("[InlineData(1)]\npublic async Task It_counts(int n)", false)]
     [InlineData("public void Counting()", true)]
-    public void A_test_without_a_sentence_is_seen(string signature, bool isBad) => Assert.Equal(
+    public void A_test_without_a_sentence_is_detected(string signature, bool isBad) => Assert.Equal(
         isBad ? 1 : 0, SourceRules.TestsWithoutSentence("a.cs", [.. $"[Fact]\n{signature}".Split('\n')]).Count());
 
     private static void AssertOne(Func<string, string[], IEnumerable<string>> rule, string line, bool isBad) =>

@@ -19,11 +19,11 @@ public sealed class TidySourceTests
 
     // Goal: the product contains no work left for later.
     [Fact]
-    public void Nothing_is_left_for_later() => Hold(SourceRules.LeftForLater, "src", "benchmarks");
+    public void The_sources_have_no_todo_markers() => Hold(SourceRules.LeftForLater, "src", "benchmarks");
 
     // Goal: the name of a type describes its purpose.
     [Fact]
-    public void No_type_has_a_name_that_says_nothing() => Hold(SourceRules.EmptyNames, _everything);
+    public void No_type_has_a_meaningless_name() => Hold(SourceRules.EmptyNames, _everything);
 
     // Goal: tests await events; they never sleep, poll the clock, or skip.
     [Fact]
@@ -31,7 +31,7 @@ public sealed class TidySourceTests
 
     // Goal: every random value can be reproduced from its seed.
     [Fact]
-    public void No_chance_is_without_a_seed() => Hold(SourceRules.Chance, _everything);
+    public void All_randomness_is_seeded() => Hold(SourceRules.Chance, _everything);
 
     // Goal: code that decides uses whole numbers only.
     [Fact]
@@ -63,7 +63,7 @@ public sealed class TidySourceTests
 
     // Goal: every test explains its purpose to the reader.
     [Fact]
-    public void Every_test_tells_its_goal() => Hold(SourceRules.TestsWithoutGoal, "tests");
+    public void Every_test_states_its_goal() => Hold(SourceRules.TestsWithoutGoal, "tests");
 
     // Goal: the list of tests reads as a list of promises.
     [Fact]

@@ -15,7 +15,7 @@ public sealed class WireFuzzTests
     // Goal: a message of any kind is decoded or refused, and never throws.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Any_message_gives_an_envelope_or_one_line(ServerMessageKind kind)
+    public void Any_message_gives_an_envelope_or_a_one_line_error(ServerMessageKind kind)
     {
         WireDecoder decoder = new();
         _fuzz.Bytes(

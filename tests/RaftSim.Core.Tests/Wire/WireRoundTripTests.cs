@@ -16,7 +16,7 @@ public sealed class WireRoundTripTests
     // Goal: every kind of message is decoded as it was sent, with all fields and extreme values.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Every_message_comes_back_as_it_was(ServerMessageKind kind) => ForSeeds(seed =>
+    public void Every_message_round_trips(ServerMessageKind kind) => ForSeeds(seed =>
     {
         Envelope sent = new EnvelopeSamples(seed).Envelope(kind);
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
@@ -26,7 +26,7 @@ public sealed class WireRoundTripTests
     // Goal: a decoder that caches texts gives the same result as one that does not, in any order and after any number
     // of messages.
     [Fact]
-    public void A_decoder_with_a_memory_reads_the_same()
+    public void A_caching_decoder_gives_the_same_result()
     {
         WireDecoder decoder = new();
         ForSeeds(seed =>
@@ -50,7 +50,7 @@ public sealed class WireRoundTripTests
 
     // Goal: a command in the log is decoded as it was written.
     [Fact]
-    public void Every_command_comes_back_as_it_was() => ForSeeds(seed =>
+    public void Every_command_round_trips() => ForSeeds(seed =>
     {
         ClusterCommand command = new EnvelopeSamples(seed).ClusterCommand();
         ReadOnlyMemory<byte> bytes = WireCodec.EncodeCommand(command);
@@ -61,7 +61,7 @@ public sealed class WireRoundTripTests
 
     // Goal: a configuration in the log is decoded as it was written, in the same order. Dissertation §4.1.
     [Fact]
-    public void Every_configuration_comes_back_as_it_was() => ForSeeds(seed =>
+    public void Every_configuration_round_trips() => ForSeeds(seed =>
     {
         Configuration configuration = new EnvelopeSamples(seed).Configuration();
         Configuration back = WireCodec.Configurations.Decode(WireCodec.Configurations.Encode(configuration));
@@ -108,7 +108,7 @@ public sealed class WireRoundTripTests
 
     // Goal: decoding an Append allocates only its array of entries, and no strings once the ids are known.
     [Fact]
-    public void A_known_sender_costs_no_text()
+    public void A_known_sender_allocates_no_string()
     {
         byte[] bytes = Encode(Messages.Append(entries: 64, payloadBytes: 256));
         WireDecoder decoder = new();

@@ -23,7 +23,7 @@ public sealed class AccessFileTests : IDisposable
     [Theory]
     [InlineData("utf-8")]
     [InlineData("utf-16")]
-    public async Task The_tokens_of_a_file_count(string encoding)
+    public async Task The_tokens_of_a_file_are_accepted(string encoding)
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "acl.json"), Good, Encoding.GetEncoding(encoding));
         await using InProcess run = InProcess.Start(
@@ -50,7 +50,7 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("""{"Tokens":[{"Secret":"sixteen-letters!","Type":"Management"},{}]}""", "token 2: ")]
     [InlineData("""{"Tokens":[{"Name": first, "Secret":"never-to-be-shown"}]}""", "A string must be in quotes. Line 1")]
     [InlineData(null, "Could not find file")]
-    public async Task A_wrong_file_is_named(string? text, string rule)
+    public async Task A_wrong_file_is_reported(string? text, string rule)
     {
         if (text is not null)
         {

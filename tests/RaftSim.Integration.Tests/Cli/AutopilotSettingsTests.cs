@@ -48,7 +48,7 @@ public sealed class AutopilotSettingsTests : IDisposable
     // Goal: the published case flags-set passes. Each kind of option overrides the earlier value, and values are
     // written as in Go.
     [Fact]
-    public async Task An_option_beats_what_was_set_before()
+    public async Task An_option_overrides_earlier_settings()
     {
         JsonObject input = Published("flags-set", out JsonNode expected);
         (string Flag, string Option, string Name)[] kinds =
@@ -108,7 +108,7 @@ public sealed class AutopilotSettingsTests : IDisposable
     // Goal: a zero in any source lets the next source count, with a warning if that makes a difference. A false counts
     // as a value.
     [Fact]
-    public async Task A_zero_counts_as_not_set_and_false_as_set()
+    public async Task Zero_means_not_set_but_false_is_a_value()
     {
         Configure(new()
         {
@@ -139,7 +139,7 @@ public sealed class AutopilotSettingsTests : IDisposable
 
     // Goal: there is no warning about a zero without an effect, but an invalid value in a weaker source is still reported.
     [Fact]
-    public async Task A_wrong_value_below_a_zero_is_told()
+    public async Task An_invalid_value_is_reported_even_if_a_zero_overrides_it()
     {
         Configure(new() { ["MaxTrailingLogs"] = "many", ["MinQuorum"] = 0 });
 

@@ -81,7 +81,7 @@ public sealed class CampaignEndTests
 
     // Goal: the number of worlds that were not required to recover is reported, because they prove less than the others.
     [Fact]
-    public void A_campaign_tells_how_many_worlds_were_not_asked_to_recover()
+    public void A_campaign_reports_how_many_worlds_were_unrecoverable()
     {
         using StringWriter told = new() { NewLine = "\n" };
         SimCampaign campaign = Of(197, _plain);

@@ -20,7 +20,7 @@ public sealed class CampaignMemoryTests : IDisposable
     [InlineData(12, 24, "c", "8000000", "4000000")]
     [InlineData(2, 1, "2", "2000000", "1000000")]
     [InlineData(64, 1, "4", "1000000", "800000")]
-    public void A_long_campaign_gets_memory_by_processors(
+    public void A_long_campaign_gets_memory_in_proportion_to_the_processors(
         int processors, long gigabytes, string heaps, string size, string region)
     {
         IReadOnlyDictionary<string, string>? chosen =
@@ -52,7 +52,7 @@ public sealed class CampaignMemoryTests : IDisposable
 
     // Goal: the program starts only once for a short campaign, with settings of the user, and after the second start.
     [Fact]
-    public void A_second_start_happens_only_where_it_pays()
+    public void The_process_restarts_only_when_that_saves_time()
     {
         Assert.Null(CampaignMemory.Choose(Range(1, 19), Environment("HOME=/home"), 2, Gigabyte));
         Assert.Null(CampaignMemory.Choose(Range(1, 20) with { IsRange = false }, Environment("HOME=/home"), 2, Gigabyte));
@@ -81,7 +81,7 @@ public sealed class CampaignMemoryTests : IDisposable
             Assert.Contains("\0DOTNET_GCgen0size=", variables, StringComparison.Ordinal);
         }
 
-        await run.Error.WaitForAsync("under way: ");
+        await run.Error.WaitForAsync("running: ");
         Assert.Equal(1, await run.TerminateAsync());
         Assert.Contains("interrupted: not all seeds have run\n", run.Error.Text, StringComparison.Ordinal);
         Assert.Single(run.Out.Text.Split('\n'), line => line.StartsWith("seeds 7..", StringComparison.Ordinal));

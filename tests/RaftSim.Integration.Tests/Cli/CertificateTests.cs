@@ -51,7 +51,7 @@ public sealed class CertificateTests : IDisposable
     [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: must contain a certificate in PEM form")]
     [InlineData("-client-cert=empty.pem", "error: --client-cert empty.pem: ")]
     [InlineData("-client-key=empty.pem", "error: --client-key: needs --client-cert")]
-    public async Task An_unusable_file_is_named(string option, string line)
+    public async Task An_unusable_file_is_reported(string option, string line)
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "empty.pem"), "");
         Assert.StartsWith(line, await InProcess.FailAsync(_folder.Path, null, [.. _command, option]), StringComparison.Ordinal);

@@ -5,7 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>The command that a newcomer runs first. Source: the item 9.</summary>
+/// <summary>Tests the command that a new user runs first.</summary>
 public sealed partial class ClusterCommandTests : IDisposable
 {
     /// <summary>Timings in which a cluster lives several times as fast as by default.</summary>
@@ -75,7 +75,7 @@ public sealed partial class ClusterCommandTests : IDisposable
     [Theory]
     [InlineData("2s")]
     [InlineData("300ms", "--last-contact-threshold", "300ms")]
-    public async Task A_cluster_has_patience_unless_the_user_has_none(string threshold, params string[] given)
+    public async Task A_cluster_uses_long_timeouts_unless_the_user_sets_them(string threshold, params string[] given)
     {
         await using InProcess run = InProcess.Start(
             _folder.Path, ["cluster", "--ephemeral", "--servers", "1", "--base-port", "0", .. given]);
@@ -103,7 +103,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
     // Goal: zones, versions and read replicas are dealt out among the servers, and autopilot goes by them.
     [Fact]
-    public async Task A_cluster_has_the_zones_versions_and_read_replicas_it_is_told()
+    public async Task A_cluster_has_the_requested_zones_versions_and_read_replicas()
     {
         await using InProcess run = InProcess.Start(_folder.Path,
         [
@@ -133,7 +133,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
     // Goal: a server that was added while the cluster ran is there again at its old place when the same command continues it.
     [Fact]
-    public async Task An_added_server_is_there_after_a_restart()
+    public async Task An_added_server_survives_a_restart()
     {
         string[] command = ["cluster", "--servers", "1", .. Timings];
         string[] addresses;
@@ -165,7 +165,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
     // Goal: two clusters in one folder would be one too many.
     [Fact]
-    public async Task A_folder_in_use_is_told_in_one_line()
+    public async Task A_folder_in_use_is_reported_in_one_line()
     {
         await using InProcess run = InProcess.Start(_folder.Path, ["cluster", "--servers", "1", .. Timings]);
         await AddressesAsync(run);

@@ -96,7 +96,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData(
         "server --ephemeral --http 127.0.0.1:0 --name a --rpc 0.0.0.0:4647",
         "error: --rpc \"0.0.0.0:4647\": is not an address that other servers can reach: specify one in --peers or --advertise")]
-    public async Task What_is_wrong_is_told_in_one_line(string command, string line)
+    public async Task Invalid_input_is_reported_in_one_line(string command, string line)
     {
         Assert.Equal(line, await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
@@ -112,7 +112,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("s1=127.0.0.1:7001,", "\"\" must be NAME=IP:PORT or IP:PORT")]
     [InlineData("=127.0.0.1:7001", "\"=127.0.0.1:7001\" must be NAME=IP:PORT or IP:PORT")]
     [InlineData("s1=127.0.0.1:0", "\"s1=127.0.0.1:0\" must be NAME=IP:PORT or IP:PORT")]
-    public async Task A_wrong_list_of_peers_is_told_in_one_line(string peers, string rule)
+    public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {
         string line = await InProcess.FailAsync(_folder.Path, null,
             "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:7001", "--peers", peers);
@@ -122,7 +122,7 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: the command line overrides the environment, which overrides the file. An error names the source that counts.
     [Fact]
-    public async Task The_command_line_beats_the_environment_which_beats_the_file()
+    public async Task The_command_line_overrides_the_environment_which_overrides_the_file()
     {
         Configure("""{ "RaftSim": { "ElectionTimeout": "file" } }""");
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["RAFTSIM_ELECTION_TIMEOUT"] = "variable" };
@@ -173,7 +173,7 @@ public sealed class CommandLineTests : IDisposable
         + "Expected either ',', '}', or ']'. Line 4, column 5.")]
     [InlineData("""{ "RaftSim": { "Region": "a b" } }""", "error: appsettings.json: RaftSim:Region \"a b\": must be letters")]
     [InlineData("", "error: appsettings.json cannot be read: The input does not contain any JSON tokens.")]
-    public async Task What_the_file_cannot_hold_is_told_in_one_line(string content, string line)
+    public async Task An_invalid_settings_file_is_reported_in_one_line(string content, string line)
     {
         Configure(content);
 
@@ -185,7 +185,7 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: an unknown variable only causes a warning, because other programs may use the same prefix.
     [Fact]
-    public async Task An_unknown_variable_is_warned_of()
+    public async Task An_unknown_variable_causes_a_warning()
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["RAFTSIM_ELECTON_TIMEOUT"] = "1s" };
         await using InProcess run = InProcess.StartWith(_folder.Path, environment, "cluster", "--ephemeral", "--servers", "x");
@@ -197,7 +197,7 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: if the HTTP port is in use, the program ends with one line that names the address and the server.
     [Fact]
-    public async Task An_HTTP_port_in_use_is_told_in_one_line()
+    public async Task An_HTTP_port_in_use_is_reported_in_one_line()
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
@@ -211,7 +211,7 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: the same holds for the Raft port.
     [Fact]
-    public async Task A_Raft_port_in_use_is_told_in_one_line()
+    public async Task A_Raft_port_in_use_is_reported_in_one_line()
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
@@ -224,7 +224,7 @@ public sealed class CommandLineTests : IDisposable
 
     // Goal: the data folder must be a folder, and the message names the path that is not.
     [Fact]
-    public async Task A_data_folder_that_is_a_file_is_told_in_one_line()
+    public async Task A_data_folder_that_is_a_file_is_reported_in_one_line()
     {
         string file = Path.Combine(_folder.Path, "file");
         await File.WriteAllTextAsync(file, "not a folder");

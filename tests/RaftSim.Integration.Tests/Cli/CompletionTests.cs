@@ -21,7 +21,7 @@ public sealed class CompletionTests : IDisposable
     [InlineData("raftsim cluster --data-dir ", "")]
     [InlineData("raftsim xyzzy", "")]
     [InlineData("raftsim", "")]
-    public async Task A_line_goes_on_as_it_was_begun(string line, string words)
+    public async Task Completion_continues_the_typed_line(string line, string words)
     {
         string length = line.Length.ToString(CultureInfo.InvariantCulture);
         (string output, string error) = await InProcess.EndAsync(

@@ -50,7 +50,7 @@ public sealed class EngineTests : IDisposable
     [InlineData("--engine dotnext --read-lease", "the engine dotnext does not support read leases")]
     [InlineData("--engine dotnext --redundancy-zones a,b", "the engine dotnext does not support redundancy zones")]
     [InlineData("--engine dotnext --non-voting-servers 1", "the engine dotnext does not support read replicas")]
-    public async Task What_an_engine_lacks_is_rejected(string options, string reason)
+    public async Task A_feature_that_an_engine_lacks_is_rejected(string options, string reason)
     {
         string line = await InProcess.FailAsync(
             _folder.Path, null, ["cluster", "--ephemeral", "--base-port", "0", .. options.Split(' ')]);

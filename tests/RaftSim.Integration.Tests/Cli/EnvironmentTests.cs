@@ -17,7 +17,7 @@ public sealed class EnvironmentTests : IDisposable
 
     // Goal: two servers never share a folder, even if .NET does not lock files.
     [Fact]
-    public async Task Folder_is_locked_where_NET_takes_no_locks()
+    public async Task A_folder_is_locked_even_when_dotnet_file_locking_is_disabled()
     {
         await using ChildServer first = Start("DOTNET_SYSTEM_IO_DISABLEFILELOCKING", "1", Server);
         await first.Out.WaitForAsync("s1");
@@ -34,7 +34,7 @@ public sealed class EnvironmentTests : IDisposable
 
     // Goal: requests to a server on this machine do not use the proxy for the internet.
     [Fact]
-    public async Task Loopback_is_asked_without_a_proxy()
+    public async Task Loopback_requests_bypass_the_proxy()
     {
         await using WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
         await api.StartAsync();

@@ -50,7 +50,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData(
         "prune-dead-servers", "{\"raft_servers\":[{\"ID\":\"a\",\"Suffrage\":\"Votes\"}]}",
         "raft_servers[0].Suffrage \"Votes\": must be voter, nonvoter, non-voter or staging")]
-    public async Task What_is_wrong_in_a_line_is_told_in_one_line(string table, string line, string problem)
+    public async Task An_invalid_input_line_is_reported_in_one_line(string table, string line, string problem)
     {
         (string output, string error) = await AskAsync(1, table, line);
 
@@ -118,7 +118,7 @@ public sealed class EvaluateCommandTests : IDisposable
 
     // Goal: a caller that waits for an answer before the next question gets it.
     [Fact]
-    public async Task Every_answer_is_out_before_the_next_line_is_read()
+    public async Task Every_answer_is_flushed_before_the_next_line_is_read()
     {
         await using FlushCounter output = new();
         using Questions input = new("{\"voters\":3,\"healthy_voters\":3}", 2_000, output);
@@ -142,7 +142,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("2262-04-11T23:47:16.854775807Z", "2262-04-11T23:47:16.854775807Z")]
     [InlineData("0001-01-01T00:00:00Z", "0001-01-01T00:00:00Z")]
     [InlineData("0001-01-01T01:00:00+01:00", "0001-01-01T00:00:00Z")]
-    public async Task Moments_are_kept_to_the_nanosecond(string given, string written)
+    public async Task Timestamps_are_kept_to_the_nanosecond(string given, string written)
     {
         (string output, _) = await AskAsync(0, "next-state", State($"\"{given}\"", "0"));
 
@@ -166,7 +166,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("0001-01-01T00:00:00+01:00")]
     [InlineData("1677-09-21T00:12:43.145224192Z")]
     [InlineData("2262-04-11T23:47:16.854775808Z")]
-    public async Task What_is_no_moment_is_refused(string given)
+    public async Task An_invalid_timestamp_is_refused(string given)
     {
         (_, string error) = await AskAsync(1, "next-state", State($"\"{given}\"", "0"));
 
@@ -195,7 +195,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("null")]
     [InlineData("{}")]
     [InlineData("{\"build\":\"1.9.0\",\"id\":\"é\"}")]
-    public async Task Tags_come_out_as_they_went_in(string tags)
+    public async Task Tags_are_preserved(string tags)
     {
         string line = "{\"Now\":\"2020-11-02T15:00:00Z\",\"RaftConfig\":{\"Servers\":[{\"ID\":\"a\"}]},"
             + $"\"KnownServers\":{{\"a\":{{\"Meta\":{tags}}}}}}}";
@@ -211,7 +211,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("\"config\":{\"MaxTrailingLogs\":0},", "200ms", "true")]
     [InlineData("\"config\":{\"LastContactThreshold\":\"1s\"},", "1s", "true")]
     [InlineData("\"config\":{\"LastContactThreshold\":\"1s\"},\"config_override\":{\"LastContactThreshold\":0},", "1s", "false")]
-    public async Task Settings_left_out_are_those_of_Nomad(string config, string contact, string healthy)
+    public async Task Omitted_settings_have_the_defaults_of_Nomad(string config, string contact, string healthy)
     {
         string line = $"{{{config}\"node_status\":\"alive\",\"leader_last_term\":1,\"leader_last_index\":9,"
             + $"\"stats\":{{\"LastContact\":\"{contact}\",\"LastTerm\":1,\"LastIndex\":9}}}}";
@@ -222,7 +222,7 @@ public sealed class EvaluateCommandTests : IDisposable
 
     // Goal: if a round cannot be planned, the answer contains an error, and the error output explains the reason.
     [Fact]
-    public async Task Why_a_round_cannot_be_planned_is_told_beside_the_answer()
+    public async Task The_reason_why_a_round_cannot_be_planned_is_printed_with_the_answer()
     {
         (string output, string error) = await AskAsync(0, "reconcile", "{\"state\":null}");
 

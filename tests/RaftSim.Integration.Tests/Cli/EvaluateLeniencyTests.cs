@@ -23,7 +23,7 @@ public sealed class EvaluateLeniencyTests
     [InlineData("prune-dead-servers", """{"raft_servers":null,"known_servers":null}""", "calls")]
     [InlineData("voter-order", "{}", "order")]
     [InlineData("voter-order", """{"servers":null}""", "order")]
-    public async Task A_list_that_is_not_there_is_empty(string table, string line, string member)
+    public async Task A_missing_list_is_empty(string table, string line, string member)
     {
         JsonNode answer = await AskAsync(table, line);
 
@@ -39,7 +39,7 @@ public sealed class EvaluateLeniencyTests
     [InlineData("\"none\"", false, "unknown")]
     [InlineData("\"\"", false, "unknown")]
     [InlineData("null", false, "unknown")]
-    public async Task Whoever_is_not_told_to_be_alive_is_not(string status, bool isHealthy, string told)
+    public async Task A_server_is_alive_only_if_the_input_says_so(string status, bool isHealthy, string told)
     {
         JsonNode health = await AskAsync(
             "is-healthy",
@@ -96,7 +96,7 @@ public sealed class EvaluateLeniencyTests
     [InlineData("1e10", false)]
     [InlineData("1e99999999999", false)]
     [InlineData("10.0000000000000000000000000000000000000001", false)]
-    public async Task A_number_that_is_whole_is_understood(string number, bool isWhole)
+    public async Task A_number_with_an_integer_value_is_accepted(string number, bool isWhole)
     {
         (int exit, string output, _) = await EvaluateCases.AskAsync(
             "failure-tolerance", $$"""{"voters":{{number}},"healthy_voters":8}""");

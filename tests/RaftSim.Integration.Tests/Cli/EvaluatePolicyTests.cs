@@ -11,7 +11,7 @@ public sealed class EvaluatePolicyTests
 {
     // Goal: the response of a cluster's API can be used as an input line unchanged, and its values appear in the answer.
     [Fact]
-    public async Task A_state_that_a_cluster_tells_is_a_line()
+    public async Task The_state_of_a_real_cluster_is_valid_input()
     {
         JsonNode answer = await AskAsync(Golden.Read("Http/Golden/autopilot-state.json"));
 
@@ -28,7 +28,7 @@ public sealed class EvaluatePolicyTests
     // Goal: if a zone is lost, a server of another zone replaces its voter. The last server of the lost zone is not
     // removed, and the answer explains why.
     [Fact]
-    public async Task A_lost_zone_is_stood_in_for()
+    public async Task A_lost_zone_gets_a_substitute_voter()
     {
         JsonNode answer = await AskAsync(State(
             Server("a1", "leader", "a"),
@@ -51,7 +51,7 @@ public sealed class EvaluatePolicyTests
 
     // Goal: zones, versions and read replicas can also be given in Consul's fields, because Consul's tags have other names.
     [Fact]
-    public async Task Fields_stand_for_tags_that_are_not_there()
+    public async Task Fields_replace_missing_tags()
     {
         JsonObject replica = Server("r1", "voter", "");
         replica["ReadReplica"] = true;
@@ -79,7 +79,7 @@ public sealed class EvaluatePolicyTests
     [InlineData(null, "[\"n1\"]")]
     [InlineData("2026-01-01T00:00:09Z", "[]")]
     [InlineData("2026-01-01T00:00:10Z", "[\"n1\"]")]
-    public async Task Servers_have_to_be_stable_at_the_moment_that_is_given(string? now, string promotions)
+    public async Task Servers_must_be_stable_at_the_given_time(string? now, string promotions)
     {
         JsonObject state = State(Server("s1", "leader", ""), Server("n1", "non-voter", ""));
         state["config"] = JsonNode.Parse("""{"ServerStabilizationTime":"10s","CreateIndex":4,"ModifyIndex":9}""");
@@ -94,7 +94,7 @@ public sealed class EvaluatePolicyTests
     [InlineData(
         """{"Servers":{"a":{"Status":"boss"}}}""",
         "Servers.a.Status \"boss\": must be none, leader, voter, non-voter or staging")]
-    public async Task What_is_wrong_is_told_in_one_line(string line, string problem)
+    public async Task Invalid_input_is_reported_in_one_line(string line, string problem)
     {
         (int exit, string output, string error) = await EvaluateCases.AskAsync("policy", line);
 

@@ -47,7 +47,7 @@ public sealed class EvaluateVectorTests
     [InlineData("failure-tolerance", "derived-5-voters-4-healthy")]
     [InlineData("voter-order", "derived-newer-unhealthy-first")]
     [InlineData("is-healthy", "derived-negative-threshold-makes-leader-unhealthy")]
-    public async Task Whatever_a_line_holds_is_answered_or_refused_in_one_line(string table, string name)
+    public async Task Any_line_is_answered_or_refused_in_one_line(string table, string name)
     {
         string[] values =
         [

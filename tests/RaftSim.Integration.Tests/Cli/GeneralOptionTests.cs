@@ -109,7 +109,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [InlineData("", "NOMAD_CAPATH=none", "error: NOMAD_CAPATH none: ")]
     [InlineData("", "NOMAD_CACERT=none", "error: NOMAD_CACERT none: ")]
     [InlineData("-tls-server-name=a:1", "", "error: --tls-server-name \"a:1\": must be a host name")]
-    public async Task Options_about_TLS(string options, string variables, string expected) => Assert.Contains(
+    public async Task The_TLS_options_take_effect(string options, string variables, string expected) => Assert.Contains(
         expected, await FailAsync($"server members -address={Address} {options}", variables), StringComparison.Ordinal);
 
     // Goal: an error shows no secret, also if the address or the option that has it is wrong.
@@ -156,7 +156,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [InlineData("operator autopilot explain", "-address")]
     [InlineData("operator snapshot save", "-address")]
     [InlineData("what-if --stop 1 --from http://127.0.0.1:1", "--from")]
-    public async Task No_answer_suggests_another_server(string command, string option) => Assert.EndsWith(
+    public async Task An_unreachable_server_causes_a_hint_to_try_another(string command, string option) => Assert.EndsWith(
         $"; to ask another server, use {option}",
         await FailAsync(command, "NOMAD_ADDR=http://127.0.0.1:1"),
         StringComparison.Ordinal);
@@ -165,7 +165,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData("server members", true)]
     [InlineData("operator autopilot explain", false)]
-    public async Task Variables_about_output(string command, bool hasHint)
+    public async Task The_output_variables_take_effect(string command, bool hasHint)
     {
         await using WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
         await api.StartAsync();

@@ -112,7 +112,7 @@ public sealed partial class HangUpTests : IDisposable
     [InlineData(-1, true)]
     [InlineData(60, false)]
     [InlineData(-60, false)]
-    public void The_loss_of_the_terminal_decides(int secondsFromLossToSignal, bool isHangUp)
+    public void SIGHUP_stops_the_program_only_when_the_terminal_is_lost(int secondsFromLossToSignal, bool isHangUp)
     {
         FakeTimeProvider time = new();
         int ties = 2;

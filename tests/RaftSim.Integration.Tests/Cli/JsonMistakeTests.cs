@@ -12,7 +12,7 @@ public sealed class JsonMistakeTests
         "$.Tokens[0].ExpirationTime has a value of the wrong type or format; times are written as "
             + "2030-01-02T03:04:05Z. Line 2, column 37.")]
     [InlineData("```json\n{}", "'`' is an invalid start of a value. Line 1, column 1.")]
-    public async Task A_mistake_in_the_access_file_has_its_place(string text, string cause)
+    public async Task An_error_in_the_access_file_is_reported_with_its_position(string text, string cause)
     {
         using TemporaryFolder folder = new();
         await File.WriteAllTextAsync(Path.Combine(folder.Path, "a.json"), text);

@@ -94,7 +94,7 @@ public sealed class MetricsExportTests : IDisposable
     [InlineData("--otlp", "")]
     [InlineData(Endpoint, "ftp://collector")]
     [InlineData(MetricsEndpoint, "collector")]
-    public async Task A_wrong_address_is_named(string setting, string url)
+    public async Task A_wrong_address_is_reported(string setting, string url)
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { [setting is "--otlp" ? Endpoint : setting] = url };
         string[] option = setting is "--otlp" ? [setting, url] : [];

@@ -21,7 +21,7 @@ public sealed class MistakeTests : IDisposable
     [InlineData("members", "members", "raftsim server members")]
     [InlineData("simulate seed 1", "seed", "--seed")]
     [InlineData("help", "help", "--help")]
-    public async Task A_mistyped_word_is_answered_with_the_nearest_one(string command, string word, string meant)
+    public async Task A_typo_gets_the_closest_match_as_a_suggestion(string command, string word, string meant)
     {
         Assert.Equal(
             $"error: \"{word}\": no such command or option; did you mean \"{meant}\"?",
@@ -35,7 +35,7 @@ public sealed class MistakeTests : IDisposable
     [InlineData("cluster --servers", "--servers: needs a value; raftsim cluster --help shows the usage")]
     [InlineData(
         "operator autopilot get-config -t {{.}}", "\"-t\": templates are not supported; --json prints all the data")]
-    public async Task Other_mistakes_are_answered_with_where_to_look(string command, string line)
+    public async Task Other_mistakes_point_to_the_help(string command, string line)
     {
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
@@ -45,7 +45,7 @@ public sealed class MistakeTests : IDisposable
     [InlineData("cluster", "-servers=x")]
     [InlineData("cluster", "-servers", "x")]
     [InlineData("cluster", "--servers=x")]
-    public async Task One_dash_is_as_good_as_two(params string[] command)
+    public async Task Options_work_with_one_dash_or_two(params string[] command)
     {
         Assert.Equal(
             "error: --servers \"x\": must be a number from 1 to 9", await InProcess.FailAsync(_folder.Path, null, command));

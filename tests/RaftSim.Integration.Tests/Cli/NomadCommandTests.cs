@@ -58,7 +58,7 @@ public sealed class NomadCommandTests : IDisposable
         Graceful leave complete
 
         """)]
-    public async Task A_command_prints_what_Nomads_does(string command, string expected)
+    public async Task A_command_prints_the_same_as_in_Nomad(string command, string expected)
     {
         await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 2 });
         (string output, string error) = await InProcess.EndAsync(

@@ -16,7 +16,7 @@ public sealed class NomadVariableTests : IDisposable
     [InlineData("operator autopilot get-config -json", "?region=mars", "secret", "Basic bWU6cHc=")]
     [InlineData("operator autopilot explain -json", "?region=mars", "secret", "Basic bWU6cHc=")]
     [InlineData("operator autopilot get-config -json -region=venus -token other", "?region=venus", "other", "Basic bWU6cHc=")]
-    public async Task A_request_says_who_asks(string command, string query, string token, string login)
+    public async Task A_request_carries_the_credentials_of_the_caller(string command, string query, string token, string login)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         await using WebApplication server = builder.Build();
@@ -40,7 +40,7 @@ public sealed class NomadVariableTests : IDisposable
 
     // Goal: a token with characters that a header cannot contain is refused before it is sent, and is not printed.
     [Fact]
-    public async Task A_token_that_no_header_carries_is_refused()
+    public async Task A_token_that_is_invalid_in_a_header_is_refused()
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_TOKEN"] = "a\nb" };
         Assert.Equal(

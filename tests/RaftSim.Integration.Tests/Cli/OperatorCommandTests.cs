@@ -11,7 +11,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests commands that query a cluster. Source: the item "Explain".</summary>
+/// <summary>Tests commands that query a cluster.</summary>
 public sealed class OperatorCommandTests : IDisposable
 {
     private static readonly string[] Explain = ["operator", "autopilot", "explain"];
@@ -48,7 +48,7 @@ public sealed class OperatorCommandTests : IDisposable
 
     // Goal: missing information is mentioned instead of left out.
     [Fact]
-    public async Task Explain_says_what_is_not_there_yet()
+    public async Task Explain_reports_that_there_is_no_state_yet()
     {
         FakeOperator cluster = new()
         {
@@ -63,7 +63,7 @@ public sealed class OperatorCommandTests : IDisposable
     // Goal: the JSON output is the server's unchanged response. The environment variable of Nomad's own command names
     // the server, and an option overrides it.
     [Fact]
-    public async Task Explain_prints_the_answer_for_programs()
+    public async Task Explain_can_print_JSON()
     {
         await using WebApplication api = await ServeAsync(new FakeOperator());
         using HttpClient client = new();
@@ -82,7 +82,7 @@ public sealed class OperatorCommandTests : IDisposable
 
     // Goal: an error response of the server is reported with its status and text.
     [Fact]
-    public async Task A_server_that_refuses_is_told_in_one_line()
+    public async Task A_server_that_refuses_is_reported_in_one_line()
     {
         await using WebApplication api = await ServeAsync(new FakeOperator { HasLeader = false });
         string address = api.Urls.Single();
@@ -96,7 +96,7 @@ public sealed class OperatorCommandTests : IDisposable
 
     // Goal: if there is no server at the address, the error names the address.
     [Fact]
-    public async Task An_address_without_a_server_is_told_in_one_line()
+    public async Task An_address_without_a_server_is_reported_in_one_line()
     {
         using TcpListener reserved = new(IPAddress.Loopback, 0);
         reserved.Start();
@@ -114,7 +114,7 @@ public sealed class OperatorCommandTests : IDisposable
     [InlineData("ftp://127.0.0.1")]
     [InlineData("http://h?x=y")]
     [InlineData("s1")]
-    public async Task What_is_no_address_is_told_in_one_line(string address)
+    public async Task An_invalid_address_is_reported_in_one_line(string address)
     {
         const string Rule = "must be a URL such as http://127.0.0.1:4646";
         Assert.Equal(
@@ -130,7 +130,7 @@ public sealed class OperatorCommandTests : IDisposable
     [InlineData("{}")]
     [InlineData("null")]
     [InlineData("<html>")]
-    public async Task Another_answer_is_told_in_one_line(string answer)
+    public async Task An_unexpected_response_is_reported_in_one_line(string answer)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         await using WebApplication other = builder.Build();
@@ -146,7 +146,7 @@ public sealed class OperatorCommandTests : IDisposable
     // Goal: the whole chain works with a real cluster after one of its servers was killed. A follower forwards the
     // request, and the answer names the dead server.
     [Fact]
-    public async Task A_follower_of_a_real_cluster_says_why_a_dead_server_stays()
+    public async Task A_follower_of_a_real_cluster_reports_why_a_dead_server_stays()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },

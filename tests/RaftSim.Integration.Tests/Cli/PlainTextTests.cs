@@ -49,7 +49,7 @@ public sealed class PlainTextTests : IDisposable
     [InlineData("operator raft list-peers", """{"Servers":[null]}""")]
     [InlineData("operator autopilot health", """{"Servers":[],"Servers":[]}""")]
     [InlineData("operator autopilot get-config", "1")]
-    public async Task Another_answer_is_one_line(string command, string answer)
+    public async Task An_unexpected_response_is_printed_as_one_line(string command, string answer)
     {
         await using WebApplication server = await ServeAsync(200, answer);
 

@@ -45,7 +45,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     // Goal: any value of an option or a variable is accepted, or refused in one line.
     [Fact]
-    public void Any_value_gives_options_or_one_line() => (_fuzz with { Count = 4_000 }).Texts(_settings, text =>
+    public void Any_value_gives_options_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Texts(_settings, text =>
     {
         Dictionary<string, string> variables = new(StringComparer.Ordinal);
         foreach (string[] pair in $"name=s1\nephemeral=true\n{text}".Split('\n').Select(static line => line.Split('=', 2)))
@@ -58,7 +58,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     // Goal: the same for appsettings.json.
     [Fact]
-    public void Any_file_of_settings_gives_options_or_one_line() => _fuzz.Json([AppSettings], text =>
+    public void Any_file_of_settings_gives_options_or_a_one_line_error() => _fuzz.Json([AppSettings], text =>
     {
         Write("appsettings.json", text);
         return Refusal(() => Use(SettingValues.Read([], Terminal)));
@@ -66,7 +66,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     // Goal: the same for the section that a program passes to AddRaftServer.
     [Fact]
-    public void Any_section_gives_options_or_one_line() => _fuzz.Texts(
+    public void Any_section_gives_options_or_a_one_line_error() => _fuzz.Texts(
         [
             "Name=s1\nBind=127.0.0.1:4647\nPeers=s1=127.0.0.1:4647,s2=b.example:4657\nElectionTimeout=1.5s\nId=one\nMeta:zone=a",
             "Name=s1\nPeers:0:Name=s1\nPeers:0:Address=127.0.0.1:4647\nPeers:1=s2=127.0.0.1:4657\nSnapshotChunkBytes=4096",
@@ -84,7 +84,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     // Goal: the same for the file of tokens and policies.
     [Fact]
-    public void Any_access_file_gives_tokens_or_one_line()
+    public void Any_access_file_gives_tokens_or_a_one_line_error()
     {
         const string Sample = """
             { "Policies": { "read": "operator { policy = \"read\" }" }, // who may look
@@ -102,7 +102,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     // Goal: the same for the addresses that `raftsim cluster` keeps in its folder.
     [Fact]
-    public void Any_layout_gives_addresses_or_one_line()
+    public void Any_layout_gives_addresses_or_a_one_line_error()
     {
         SettingValues values = SettingValues.Read([], Terminal);
         _fuzz.Json(["""{"Http":["127.0.0.1:4646","[::1]:4656"],"Raft":["127.0.0.1:4647","[::1]:4657"],"Founders":1}"""], text =>

@@ -16,7 +16,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: a run first prints its verdict and the replay command, and finally its hash. A repetition prints the same.
     [Fact]
-    public async Task A_seed_prints_the_verdict_first_and_the_hash_last_and_the_same_twice()
+    public async Task A_seed_prints_the_verdict_first_and_the_hash_last_and_is_repeatable()
     {
         string first = await SucceedAsync("simulate --seed 42 --duration 3s");
         string second = await SucceedAsync("simulate --seed 42 --duration 3s");
@@ -77,7 +77,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: a failure in a range is repeated in a fresh process before it is reported, and it ends the campaign.
     [Fact]
-    public async Task A_failure_in_a_range_is_seen_again_in_a_fresh_process()
+    public async Task A_failure_in_a_range_is_reproduced_in_a_fresh_process()
     {
         (string text, _) = await InProcess.EndAsync(
             1, _folder.Path, null, "simulate", "--seeds", "7..9", "--servers", "1", "--duration", "1s", "--faults", "bridge");
@@ -111,7 +111,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: Ctrl+C ends a campaign cleanly. It reports its progress, and that not all seeds have run.
     [Fact]
-    public async Task An_interrupted_range_says_how_far_it_came()
+    public async Task An_interrupted_range_reports_its_progress()
     {
         await using InProcess run = InProcess.Start(
             _folder.Path, "simulate", "--seeds", $"0..{ulong.MaxValue}", "--duration", "1s");
@@ -139,7 +139,7 @@ public sealed class SimulateCommandTests : IDisposable
     // Goal: a run that exceeds a time limit fails, names the limit, and includes it in the replay command. In a range,
     // the limit applies to all worlds together. A limit that is met changes nothing.
     [Fact]
-    public async Task A_bound_on_times_fails_what_breaks_it()
+    public async Task A_time_limit_fails_a_run_that_exceeds_it()
     {
         string free = await SucceedAsync("simulate --seed 6 --duration 5s --faults none");
         string[] met = ["simulate", "--seed", "6", "--duration", "5s", "--faults", "none", "--require", "commands max <= 10s"];
@@ -200,14 +200,14 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData(
         "simulate --seed 1 --duration -5s",
         "--duration -5s: must be a time above 0 and up to 8760h, such as 90s or 10m")]
-    public async Task What_is_wrong_is_told_in_one_line(string command, string line)
+    public async Task Invalid_input_is_reported_in_one_line(string command, string line)
     {
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
     // Goal: an unknown fault is reported with a list of all faults.
     [Fact]
-    public async Task An_unknown_fault_is_told_with_the_choice()
+    public async Task An_unknown_fault_is_reported_with_the_valid_names()
     {
         string line = await InProcess.FailAsync(
             _folder.Path, null, "simulate", "--seed", "1", "--faults", "crash,flood");
@@ -218,7 +218,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: a trace file that cannot be written is reported before anything runs.
     [Fact]
-    public async Task A_trace_that_cannot_be_written_is_told_in_one_line()
+    public async Task A_trace_that_cannot_be_written_is_reported_in_one_line()
     {
         string line = await InProcess.FailAsync(
             _folder.Path, null, "simulate", "--seed", "1", "--trace", "no/such/folder/t");
@@ -248,7 +248,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: if an expectation is not met, the program exits with 1, and prints the expectation and the replay command.
     [Fact]
-    public async Task A_scenario_that_fails_says_why_and_how_to_repeat_it()
+    public async Task A_scenario_that_fails_reports_why_and_how_to_repeat_it()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "s.scenario"), "at 2s expect voters 5\n");
         (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", "s.scenario");
@@ -273,7 +273,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: an error in a scenario is reported with the file, the line, the value and the rule. A missing file is reported, too.
     [Fact]
-    public async Task A_scenario_that_cannot_be_read_is_told_in_one_line()
+    public async Task A_scenario_that_cannot_be_read_is_reported_in_one_line()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "s.scenario"), "seed 1\nservers 0\n");
         Assert.Equal(
@@ -300,7 +300,7 @@ public sealed class SimulateCommandTests : IDisposable
     [Theory]
     [InlineData("--seed 7")]
     [InlineData("--seeds 7..9")]
-    public async Task What_is_left_of_a_failure_is_written_to_a_folder(string seeds)
+    public async Task A_shrunk_failure_is_written_to_a_folder(string seeds)
     {
         string[] command =
             $"simulate {seeds} --servers 1 --duration 1s --faults bridge --shrink left".Split(' ');
@@ -319,7 +319,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     // Goal: a folder that cannot be created is reported before anything runs.
     [Fact]
-    public async Task A_folder_that_cannot_be_made_is_told_in_one_line()
+    public async Task A_folder_that_cannot_be_made_is_reported_in_one_line()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "file"), "");
         string line = await InProcess.FailAsync(_folder.Path, null, "simulate", "--seed", "1", "--shrink", "file/left");

@@ -45,7 +45,7 @@ public sealed class SimulateHtmlTests : IDisposable
     // Goal: the page of a reduced failure is written to the same folder as its scenario. A range writes the page of the
     // failing seed.
     [Fact]
-    public async Task What_is_left_of_a_failure_is_there_as_a_page()
+    public async Task A_shrunk_failure_is_written_as_a_page()
     {
         (string text, _) = await InProcess.EndAsync(
             1,
@@ -67,7 +67,7 @@ public sealed class SimulateHtmlTests : IDisposable
     [InlineData(
         "--seeds 1..2 --html p.html",
         "error: --html p.html: requires --seed or --scenario, or --seeds with --shrink for the failing seed")]
-    public async Task A_page_that_cannot_be_written_is_told_in_one_line(string options, string line)
+    public async Task A_page_that_cannot_be_written_is_reported_in_one_line(string options, string line)
     {
         string told = await InProcess.FailAsync(_folder.Path, null, $"simulate {options}".Split(' '));
         Assert.StartsWith(line, told, StringComparison.Ordinal);

@@ -12,7 +12,7 @@ public sealed class SimulateMergeTests : IDisposable
 
     // Goal: the merged results and report of four shards equal those of a single run. Each shard continues after a failure.
     [Fact]
-    public async Task Four_merged_shares_equal_the_single_run()
+    public async Task Four_merged_shards_equal_the_single_run()
     {
         const string Worlds = "simulate --seeds 1..10 --duration 5s --servers 1 --faults crash,bridge";
         string report = await RunAsync($"{Worlds} --results whole.json");
@@ -30,7 +30,7 @@ public sealed class SimulateMergeTests : IDisposable
 
     // Goal: how long things may take is judged in the joined report, over all worlds.
     [Fact]
-    public async Task Bounds_on_times_are_given_to_the_joined_report()
+    public async Task Time_limits_apply_to_the_merged_report()
     {
         await SucceedAsync("simulate --seeds 1..2 --duration 5s --faults none --results x.json");
         string[] merge = ["simulate", "merge", "x.json", "--require"];
@@ -46,7 +46,7 @@ public sealed class SimulateMergeTests : IDisposable
     // Goal: seeds that were requested and have no result are named, and the report fails. Files of earlier versions do not say
     // what was requested, and are joined as they are.
     [Fact]
-    public async Task Missing_seeds_are_named()
+    public async Task Missing_seeds_are_reported()
     {
         const string Worlds = "simulate --seeds 1..8 --duration 1s --faults none";
         await SucceedAsync($"{Worlds} --shard 0/4 --results 0.json");

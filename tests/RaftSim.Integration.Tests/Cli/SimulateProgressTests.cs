@@ -16,7 +16,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     // Goal: a range names the seeds in progress. If the process dies, one of them is the cause.
     [Fact]
-    public async Task A_range_names_the_seeds_under_way()
+    public async Task A_range_lists_the_running_seeds()
     {
         await using InProcess run = InProcess.StartWith(
             _folder.Path,
@@ -25,12 +25,12 @@ public sealed class SimulateProgressTests : IDisposable
 
         Assert.Matches(", running: [0-9]+( [0-9]+)*$", await run.Error.WaitForAsync("running: "));
         Assert.Equal(1, await run.InterruptAsync());
-        Assert.DoesNotContain("under way", run.Out.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("running: ", run.Out.Text, StringComparison.Ordinal);
     }
 
     // Goal: the run of a single world regularly reports its progress.
     [Fact]
-    public async Task One_world_says_how_far_it_is()
+    public async Task A_single_world_reports_its_progress()
     {
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
@@ -59,7 +59,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     // Goal: a world with a step that never ends is reported with its replay command, as in a range.
     [Fact]
-    public async Task One_world_that_hangs_is_told()
+    public async Task One_world_that_hangs_is_reported()
     {
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
@@ -115,7 +115,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     // Goal: Ctrl+C stops a single world between two events. The result, the trace and the page contain everything up to then.
     [Fact]
-    public async Task One_world_is_interrupted_and_what_it_did_is_kept()
+    public async Task An_interrupted_world_keeps_its_output()
     {
         await using InProcess run = InProcess.StartWith(
             _folder.Path,
@@ -166,7 +166,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     // Goal: the program does not wait forever for a fresh process that prints nothing.
     [Fact]
-    public void A_fresh_process_that_is_silent_is_given_up()
+    public void A_fresh_process_that_prints_nothing_is_abandoned()
     {
         SimulationRequest request = new(8, 8, 3, SimWorld.DurationMax, FaultPlan.All, null, null);
         string line = FreshProcess.Confirm(request, SimWorld.Swarm(8).Result, TimeSpan.Zero, TimeProvider.System);

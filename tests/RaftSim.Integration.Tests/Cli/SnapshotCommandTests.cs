@@ -43,7 +43,7 @@ public sealed class SnapshotCommandTests : IDisposable
 
     // Goal: without a file name, the file gets Nomad's default name. The state of a single server can be saved without a leader.
     [Fact]
-    public async Task A_file_without_a_name_gets_Nomads()
+    public async Task The_default_file_name_is_the_same_as_in_Nomad()
     {
         FakeOperator cluster = new() { HasLeader = false };
         await using WebApplication api = await ServeAsync(cluster);

@@ -22,7 +22,7 @@ public sealed class StorageInspectTests : IDisposable
 
     // Goal: the output shows everything that a server stores, and the folder does not change.
     [Fact]
-    public async Task A_folder_is_told_and_not_touched()
+    public async Task A_folder_is_described_and_not_modified()
     {
         string before = StoredFolder.Fingerprint(_data);
 
@@ -73,7 +73,7 @@ public sealed class StorageInspectTests : IDisposable
 
     // Goal: entries are listed with a summary of their content.
     [Fact]
-    public async Task Entries_are_listed_with_their_gist()
+    public async Task Entries_are_listed_with_a_summary()
     {
         string text = await InspectAsync("--entries", "2..6");
 
@@ -122,7 +122,7 @@ public sealed class StorageInspectTests : IDisposable
 
     // Goal: the folder of a server that was started once but never joined a cluster can be shown, too.
     [Fact]
-    public async Task A_log_without_entries_is_told()
+    public async Task A_log_without_entries_is_described()
     {
         string empty = Path.Combine(_folder.Path, "empty");
         StoredFolder.Write(empty, []);
@@ -151,7 +151,7 @@ public sealed class StorageInspectTests : IDisposable
 
     // Goal: nothing is shown while a server uses the folder, because the output could mix old and new data.
     [Fact]
-    public async Task A_folder_in_use_is_told_in_one_line()
+    public async Task A_folder_in_use_is_reported_in_one_line()
     {
         using FileDisk server = new(_data, _ => { });
 
@@ -170,7 +170,7 @@ public sealed class StorageInspectTests : IDisposable
     [InlineData("6..5", "must be A..B, two indexes of at least 1, the smaller one first")]
     [InlineData("a..b", "must be A..B, two indexes of at least 1, the smaller one first")]
     [InlineData("13..20", "the log contains entries 1 to 12")]
-    public async Task A_wrong_range_is_told_in_one_line(string entries, string rule) => Assert.Equal(
+    public async Task A_wrong_range_is_reported_in_one_line(string entries, string rule) => Assert.Equal(
         $"error: --entries \"{entries}\": {rule}",
         await InProcess.FailAsync(
             _folder.Path, null, "storage", "inspect", "--data-dir", _data, "--entries", entries));

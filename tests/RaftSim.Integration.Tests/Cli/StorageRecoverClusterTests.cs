@@ -7,8 +7,8 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>
-/// Clusters that have lost their majority for good go on after <c>raftsim storage recover</c>: what no online change can
-/// do. Source: the issue, "two servers, one dead".
+/// Clusters that have lost their majority for good continue after <c>raftsim storage recover</c>, which no online change
+/// can achieve.
 /// </summary>
 public sealed class StorageRecoverClusterTests : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     // Goal: two servers, one dead for good: the other is stuck, is recovered, leads, and has its settings with their
     // indexes. The dead one, with an empty folder, joins as a new server and is promoted.
     [Fact]
-    public async Task The_survivor_of_two_goes_on_and_a_new_server_joins_it()
+    public async Task The_survivor_of_two_continues_and_a_new_server_joins_it()
     {
         await using LocalCluster cluster = await StartAsync(2);
         LocalServer survivor = cluster.Servers[0];
@@ -54,7 +54,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     // they lead, an entry that the dead never acknowledged is committed, and the dead join as new servers and are
     // promoted.
     [Fact]
-    public async Task The_survivors_of_five_go_on_and_three_new_servers_join_them()
+    public async Task The_survivors_of_five_continue_and_three_new_servers_join_them()
     {
         await using LocalCluster cluster = await StartAsync(5);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
@@ -102,7 +102,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
                 options.RpcHoldTimeout = Duration.Milliseconds(300);
                 options.RequestTimeout = Duration.Seconds(2);
 
-                // A busy machine must not make servers look dead: whoever is pruned is no loss of a majority.
+                // A busy machine must not make servers look dead: if servers were pruned, the majority would not be lost.
                 options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
             },
         });

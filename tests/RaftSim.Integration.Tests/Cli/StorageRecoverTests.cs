@@ -23,7 +23,7 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: the consequences are explained before anything is written, and only the correct answer starts the recovery.
     [Fact]
-    public async Task The_right_answer_makes_it_so()
+    public async Task The_right_confirmation_performs_the_recovery()
     {
         (string text, _) = await RecoverAsync(0, "server-1\n", "a=10.0.0.1:1");
 
@@ -70,7 +70,7 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: a script can skip the question, but gets the same explanation. A torn end that a crash left in the log is dropped.
     [Fact]
-    public async Task Yes_skips_the_question_alone()
+    public async Task The_yes_option_skips_only_the_confirmation()
     {
         StoredFolder.Overwrite(_data, StoredFolder.Third, 21_184, "RSF1 torn"u8);
 
@@ -88,7 +88,7 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: if the given servers are a majority, the output recommends to try without a recovery.
     [Fact]
-    public async Task A_majority_is_told_that_it_needs_no_recovery()
+    public async Task A_majority_gets_a_note_that_it_needs_no_recovery()
     {
         (string text, _) = await RecoverAsync(1, "", "10.0.0.1:1,10.0.0.2:1");
 
@@ -104,7 +104,7 @@ public sealed class StorageRecoverTests : IDisposable
     [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
     [InlineData("server-1", "\"server-1\" must be NAME=IP:PORT or IP:PORT")]
     [InlineData("10.0.0.1:1,", "\"\" must be NAME=IP:PORT or IP:PORT")]
-    public async Task A_wrong_list_of_peers_is_told_in_one_line(string peers, string rule)
+    public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {
         string before = StoredFolder.Fingerprint(_data);
 
@@ -128,7 +128,7 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: nothing happens without a list, with a running server, or in a folder without a log.
     [Fact]
-    public async Task What_it_needs_is_told_in_one_line()
+    public async Task A_missing_option_is_reported_in_one_line()
     {
         string empty = Directory.CreateDirectory(Path.Combine(_folder.Path, "empty")).FullName;
 
@@ -146,7 +146,7 @@ public sealed class StorageRecoverTests : IDisposable
 
     // Goal: while the program waits for the operator's answer, no server can start in the folder and change what was shown.
     [Fact]
-    public async Task The_folder_is_held_while_the_operator_thinks()
+    public async Task The_folder_stays_locked_during_the_confirmation()
     {
         Thinking operatorInput = new(_data);
         await InProcess.EndAsync(

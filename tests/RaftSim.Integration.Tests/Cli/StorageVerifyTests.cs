@@ -73,7 +73,7 @@ public sealed class StorageVerifyTests : IDisposable
 
     // Goal: the same holds for a missing segment, and for a header that is truncated, overwritten or in a newer format.
     [Fact]
-    public async Task A_missing_segment_and_bad_heads_are_errors()
+    public async Task A_missing_segment_and_bad_headers_are_errors()
     {
         File.Move(Path.Combine(_data, StoredFolder.Second), Path.Combine(_data, "elsewhere"));
         await RefusedAsync(
@@ -105,7 +105,7 @@ public sealed class StorageVerifyTests : IDisposable
     // Goal: a folder without a log is distinguished from a damaged one. If the server's folder is inside it, the error
     // names that folder.
     [Fact]
-    public async Task What_is_no_data_folder_is_told_in_one_line()
+    public async Task A_path_that_is_not_a_data_folder_is_reported_in_one_line()
     {
         string empty = Directory.CreateDirectory(Path.Combine(_folder.Path, "empty")).FullName;
         string file = Path.Combine(_folder.Path, "file");

@@ -54,7 +54,7 @@ public sealed class WhatIfClusterTests : IDisposable
 
     // Goal: the same of a cluster of our own, with its settings and names.
     [Fact]
-    public async Task A_cluster_of_our_own_is_read()
+    public async Task A_RaftSim_cluster_is_read()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
@@ -76,7 +76,7 @@ public sealed class WhatIfClusterTests : IDisposable
     [InlineData(200, "{}", "did not respond like Nomad's API: Servers is missing")]
     [InlineData(200, "<html>", "did not respond like a RaftSim server: ")]
     [InlineData(200, "[1]", "did not respond like Nomad's API: ")]
-    public async Task What_is_no_cluster_is_told_in_one_line(int status, string body, string told)
+    public async Task An_address_that_is_not_a_cluster_is_reported_in_one_line(int status, string body, string told)
     {
         await using WebApplication other = await StartAsync(app => app.Run(context =>
         {

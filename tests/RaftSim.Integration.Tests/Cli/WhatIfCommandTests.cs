@@ -18,7 +18,7 @@ public sealed class WhatIfCommandTests : IDisposable
     // Goal: every example that comes with the program gives a story, and meets its expectations.
     [Theory]
     [MemberData(nameof(Examples))]
-    public async Task An_example_goes_as_it_says(string name)
+    public async Task An_example_meets_its_expectations(string name)
     {
         string text = await SucceedAsync($"what-if {name} --seeds 1..4");
         Assert.Contains("\nThe most common outcome, in ", text, StringComparison.Ordinal);
@@ -29,7 +29,7 @@ public sealed class WhatIfCommandTests : IDisposable
 
     // Goal: common questions need no file, and the command that is printed shows the worst run again.
     [Fact]
-    public async Task A_question_of_options_is_answered_and_can_be_repeated()
+    public async Task A_question_given_by_options_is_answered_and_can_be_repeated()
     {
         string text = await SucceedAsync("what-if --servers 5 --stop 2 --cleanup-dead-servers false --seeds 1..6");
         Assert.StartsWith("servers 5; autopilot CleanupDeadServers=false; at 10s stop any 2\n", text, StringComparison.Ordinal);
@@ -56,7 +56,7 @@ public sealed class WhatIfCommandTests : IDisposable
 
     // Goal: programs get one JSON object.
     [Fact]
-    public async Task Programs_get_JSON()
+    public async Task The_report_is_available_as_JSON()
     {
         using JsonDocument answer = JsonDocument.Parse(await SucceedAsync("what-if --stop leader --seeds 7..9 --json"));
         Assert.Equal(3, answer.RootElement.GetProperty("Runs").GetInt32());
@@ -118,7 +118,7 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("--seeds 2..1", "--seeds 2..1: must be A..B, two whole numbers, the smaller one first, and at most 100000 seeds")]
     [InlineData("--html no/such/folder/p.html", "--html no/such/folder/p.html: ")]
     [InlineData("--from 127.0.0.1:4646", "--from \"127.0.0.1:4646\": must be a URL such as http://127.0.0.1:4646")]
-    public async Task What_is_wrong_is_told_in_one_line(string arguments, string line)
+    public async Task Invalid_input_is_reported_in_one_line(string arguments, string line)
     {
         await WriteAsync("empty.txt", "# What if?\n");
         await WriteAsync("bad.txt", "\nat 10s sotp s1\n");

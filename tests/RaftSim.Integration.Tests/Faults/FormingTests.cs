@@ -16,7 +16,7 @@ public sealed class FormingTests
     [InlineData(2)]
     [InlineData(4)]
     [InlineData(8)]
-    public async Task The_others_go_on_when_the_first_server_fails_after_some_calls(int calls)
+    public async Task The_others_continue_when_the_first_server_fails_after_some_calls(int calls)
     {
         FaultyNetwork network = new(3);
         TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -91,7 +91,7 @@ public sealed class FormingTests
 
     // Goal: a first server that fails before any other has heard of the cluster forms it when it returns.
     [Fact]
-    public async Task A_first_server_that_has_called_no_other_goes_on_when_it_returns()
+    public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
     {
         FaultyNetwork network = new(3);
         TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);

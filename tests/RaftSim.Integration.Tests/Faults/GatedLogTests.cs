@@ -26,7 +26,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
     [InlineData(nameof(LogGuards.Repeats), 1)]
-    public async Task A_late_copy_of_a_message_takes_nothing_back(string disabled, long end)
+    public async Task A_late_duplicate_of_a_message_undoes_nothing(string disabled, long end)
     {
         await using GatedLog log = Open(disabled);
         await AppendAsync(log, 1);
@@ -39,7 +39,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
     [InlineData(nameof(LogGuards.Durability), 0)]
-    public async Task What_is_answered_is_on_disk(string disabled, long durable)
+    public async Task An_acknowledged_entry_is_on_disk(string disabled, long durable)
     {
         await using GatedLog log = Open(disabled);
         await AppendAsync(log, 1, 2, 3);
@@ -51,7 +51,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 0)]
     [InlineData(nameof(LogGuards.Majority), 3)]
-    public async Task What_a_majority_lacks_is_not_committed(string disabled, long committed)
+    public async Task An_entry_that_a_majority_lacks_is_not_committed(string disabled, long committed)
     {
         await using GatedLog log = Open(disabled);
         log.Majority = static () => 2;
@@ -65,7 +65,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 20)]
     [InlineData(nameof(LogGuards.Gap), 5_000)]
-    public async Task A_snapshot_does_not_disturb_what_is_being_flushed(string disabled, int rounds)
+    public async Task A_snapshot_does_not_disturb_a_flush_in_progress(string disabled, int rounds)
     {
         CommittedEntries? entries = null;
         entries = new CommittedEntries(_members, () =>
@@ -99,7 +99,7 @@ public sealed class GatedLogTests : IDisposable
     [InlineData(4, HeartbeatResult.Replicated, 2)]
     [InlineData(5, HeartbeatResult.Replicated, 2)]
     [InlineData(6, HeartbeatResult.Rejected, 0)]
-    public async Task A_member_that_rejects_a_snapshot_of_its_leader_has_it(
+    public async Task A_member_rejects_a_snapshot_of_its_leader_only_if_it_already_has_it(
         long answeredTerm, HeartbeatResult expected, long confirmed)
     {
         Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);

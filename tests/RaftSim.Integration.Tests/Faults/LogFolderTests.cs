@@ -70,7 +70,7 @@ public sealed class LogFolderTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
-    public async Task Other_damage_is_refused_with_the_way_out(int index)
+    public async Task Other_damage_is_refused_with_recovery_advice(int index)
     {
         await ReplaceAsync(2, 3);
         byte[] data = await File.ReadAllBytesAsync(At("before", "data", "0"));

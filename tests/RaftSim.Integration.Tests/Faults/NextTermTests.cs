@@ -69,7 +69,7 @@ public sealed class NextTermTests
 
     // Goal: the request to stand by for a transfer ends with its term. A late copy does not depose the leader of a later one.
     [Fact]
-    public async Task A_late_request_to_stand_by_does_not_depose_a_later_leader()
+    public async Task A_late_standby_request_does_not_depose_a_later_leader()
     {
         FaultyNetwork network = new(3);
         ITransport?[] transports = new ITransport?[3];

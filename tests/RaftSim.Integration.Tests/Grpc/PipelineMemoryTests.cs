@@ -50,7 +50,7 @@ public sealed class PipelineMemoryTests : IDisposable
 
     // Goal: while other calls hold all memory for requests, a pipeline goes on with one request at a time.
     [Fact]
-    public async Task A_pipeline_without_room_goes_on()
+    public async Task A_pipeline_continues_when_memory_is_short()
     {
         Assert.True(_memory.Requests.TryTake(64 << 20));
         FakeOperator server = new() { Script = _ => new RaftSim.Server.QueryReply(new(1), default) };

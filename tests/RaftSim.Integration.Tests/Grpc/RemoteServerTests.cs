@@ -136,7 +136,7 @@ public sealed class RemoteServerTests
     // Goal: when the connection is lost, only writes that may have been carried out have an unknown outcome. The next
     // request connects again.
     [Fact]
-    public async Task A_lost_connection_ends_requests_truthfully()
+    public async Task A_lost_connection_ends_requests_with_the_correct_outcome()
     {
         Silent silent = new();
         GrpcPort port = await GrpcPort.StartAsync(silent);

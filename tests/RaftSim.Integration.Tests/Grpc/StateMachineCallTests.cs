@@ -59,7 +59,7 @@ public sealed class StateMachineCallTests
     [InlineData("", false, false)]
     [InlineData(Reader, true, false)]
     [InlineData(Writer, true, true)]
-    public async Task Each_call_needs_its_right(string token, bool mayQuery, bool mayApply)
+    public async Task Each_call_needs_its_permission(string token, bool mayQuery, bool mayApply)
     {
         FakeOperator server = new()
         {

@@ -12,7 +12,7 @@ public sealed class AccessClusterTests
     // Goal: the first token makes all others, each server knows them, and a deleted one ends. The secret is shown once.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task Tokens_hold_on_every_server(string engine)
+    public async Task Tokens_are_valid_on_every_server(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
@@ -59,7 +59,7 @@ public sealed class AccessClusterTests
 
     // Goal: tokens that have expired do not fill the space for all tokens.
     [Fact]
-    public async Task A_new_token_takes_away_those_that_have_expired()
+    public async Task Creating_a_token_deletes_the_expired_ones()
     {
         await using ServerHost host = Quick.Alone(new SumMachine());
         await host.StartAsync();

@@ -10,7 +10,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests a server inside another program. Source: the item 8, AddRaftServer and MapOperatorApi.</summary>
+/// <summary>Tests a server inside another program: AddRaftServer and MapOperatorApi.</summary>
 public sealed class AddRaftServerTests
 {
     // Goal: an ordinary ASP.NET program can host a server and the API alongside its own pages, and the server uses the

@@ -18,7 +18,7 @@ public sealed class BatchTests
 
     // Goal: other inputs pass held requests, so a round for an acknowledgement does not split a batch.
     [Fact]
-    public async Task Held_requests_are_taken_together_after_their_release()
+    public async Task Held_requests_are_processed_together_after_their_release()
     {
         _inbox.TryHold(1, SumMachine.Add(1), _hour);
         _inbox.TryPost(ServerInput.DiskCompleted(default));
@@ -80,7 +80,7 @@ public sealed class BatchTests
     [InlineData("full batch")]
     [InlineData("other request")]
     [InlineData("time")]
-    public async Task Commands_wait_for_the_one_before_until_their_batch_is_due(string cause)
+    public async Task Commands_wait_for_the_previous_one_until_their_batch_is_due(string cause)
     {
         using ManualResetEventSlim mayApply = new();
         using CancellationTokenSource caller = new();

@@ -37,7 +37,7 @@ public sealed class ClientSessionTests
 
     // Goal: if a reply is lost, the session repeats the command and gets the result from the same index.
     [Fact]
-    public async Task A_lost_answer_is_had_by_asking_again()
+    public async Task A_lost_answer_is_recovered_by_a_retry()
     {
         await using ServerHost host = Quick.Alone(new SumMachine());
         await host.StartAsync(default).WaitAsync(Quick.SafetyNet);
@@ -57,7 +57,7 @@ public sealed class ClientSessionTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_no_server_permits_is_not_asked_again(bool isNewToken)
+    public async Task A_request_that_every_server_denies_is_not_retried(bool isNewToken)
     {
         Scripted first = new();
         Scripted second = new();
@@ -77,7 +77,7 @@ public sealed class ClientSessionTests
     // Goal: if time for repetitions runs out, the caller gets the reason. The outcome is unknown if any attempt may
     // have been carried out.
     [Fact]
-    public async Task What_does_not_come_through_in_time_ends_truthfully()
+    public async Task A_command_that_times_out_ends_with_the_correct_outcome()
     {
         FakeTimeProvider time = new();
         Scripted server = new();
@@ -164,7 +164,7 @@ public sealed class ClientSessionTests
 
     // Goal: a caller that gives up while it waits does not use up a place, and the callers after it get theirs.
     [Fact]
-    public async Task Who_gives_up_waiting_takes_no_turn()
+    public async Task A_cancelled_caller_uses_no_sequence_number()
     {
         Scripted server = new();
         ClientSession session = await OpenAsync(server, new() { KeepsAlive = false, RepeatFor = Duration.Zero });
@@ -188,7 +188,7 @@ public sealed class ClientSessionTests
     // Goal: a session is kept alive if it was unused for a third of its lifetime. Only a successful use counts, from
     // the time of its request.
     [Fact]
-    public async Task A_session_is_kept_a_third_of_its_lifetime_after_its_last_use()
+    public async Task A_session_is_renewed_a_third_of_its_lifetime_after_its_last_use()
     {
         FakeTimeProvider time = new();
         Scripted server = new();
@@ -214,7 +214,7 @@ public sealed class ClientSessionTests
 
     // Goal: an expired session is not kept alive any longer.
     [Fact]
-    public async Task A_session_that_is_gone_is_not_kept()
+    public async Task An_expired_session_is_not_renewed()
     {
         FakeTimeProvider time = new();
         Scripted server = new();
@@ -231,7 +231,7 @@ public sealed class ClientSessionTests
 
     // Goal: when a session is disposed, the first server that can closes it, and it is not kept alive meanwhile.
     [Fact]
-    public async Task A_disposed_session_is_closed_by_a_server_that_lives()
+    public async Task A_disposed_session_is_closed_through_a_live_server()
     {
         FakeTimeProvider time = new();
         bool isDead = false;
@@ -249,7 +249,7 @@ public sealed class ClientSessionTests
 
     // Goal: an invalid value is refused with its rule before any request is sent.
     [Fact]
-    public async Task What_breaks_a_rule_is_refused_by_name()
+    public async Task An_invalid_value_is_refused_with_its_name()
     {
         Scripted server = new();
         Assert.StartsWith("no servers", (await Assert.ThrowsAsync<ArgumentException>(

@@ -91,7 +91,7 @@ public sealed class ConfigurationTests
     [InlineData(
         """{ "Peers": [ { "Name": "s1", "Adress": "127.0.0.1:1" } ] }""",
         "Raft:Peers:0:Adress: no such setting; the settings are Name, Address")]
-    public void What_cannot_be_bound_is_named(string json, string line)
+    public void A_value_that_cannot_be_bound_is_reported(string json, string line)
     {
         OptionsValidationException wrong = Assert.Throws<OptionsValidationException>(() => Read(Way.AddRaftServer, json));
 
@@ -143,12 +143,12 @@ public sealed class ConfigurationTests
     [InlineData(
         """{ "Name": "s1", "Bind": "127.0.0.1:1", "Peers": [ "s1=127.0.0.1:1", { "Name": "s2" } ] }""",
         "Peers \"s2\": must have an address")]
-    public void What_is_missing_is_one_clear_line(string json, string line) =>
+    public void A_missing_setting_is_reported_in_one_line(string json, string line) =>
         Assert.Equal([line], Read(Way.Bind, json).Problems());
 
     // Goal: all peers can be given in one text, because environment variables and options have no lists.
     [Fact]
-    public void Peers_may_be_one_text()
+    public void Peers_may_be_one_string()
     {
         const string Json = """{ "Name": "s1", "Bind": "[::1]:4647", "Peers": "s1=[::1]:4647, s2.example:4647" }""";
 
@@ -161,7 +161,7 @@ public sealed class ConfigurationTests
 
     // Goal: a list in an environment variable or on the command line replaces that of a file, as other settings do.
     [Fact]
-    public void Peers_in_one_text_replace_those_of_a_file()
+    public void Peers_in_one_string_replace_those_of_a_file()
     {
         IConfigurationSection section = new ConfigurationBuilder()
             .AddInMemoryCollection([new("Raft:Peers:0", "s1=10.0.0.1:4647"), new("Raft:Peers:1", "s2=10.0.0.2:4647")])
@@ -198,7 +198,7 @@ public sealed class ConfigurationTests
     [Theory]
     [InlineData("")]
     [InlineData(null)]
-    public async Task A_server_without_a_name_says_so(string? name)
+    public async Task A_server_without_a_name_reports_that(string? name)
     {
         await using ServerHost host = new(new RaftServerOptions { Name = name! });
 

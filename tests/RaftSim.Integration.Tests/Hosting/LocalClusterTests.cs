@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Whole clusters in one process. Source: the "how it will be tried".</summary>
+/// <summary>Tests whole clusters in one process.</summary>
 public sealed class LocalClusterTests
 {
     // Goal: any server takes a request, wherever the leader is.
@@ -157,11 +157,11 @@ public sealed class LocalClusterTests
         Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, told);
     }
 
-    // Goal: a folder of another cluster, at the address of a server that is down, is refused: nobody is removed for it, and
-    // it is not let in. Source: decision 2.
+    // Goal: a folder of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
+    // it is not admitted. Source: decision 2.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_server_of_another_cluster_is_not_let_in(string engine)
+    public async Task A_server_of_another_cluster_is_not_admitted(string engine)
     {
         using TemporaryFolder folder = new();
         string own = Path.Combine(folder.Path, "own");

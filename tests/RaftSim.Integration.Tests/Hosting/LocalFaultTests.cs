@@ -13,7 +13,7 @@ public sealed class LocalFaultTests
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
-    public async Task A_leader_that_is_out_of_reach_is_replaced_and_follows_when_it_returns(string engine, bool isPaused)
+    public async Task An_unreachable_leader_is_replaced_and_follows_when_it_returns(string engine, bool isPaused)
     {
         await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
@@ -69,7 +69,7 @@ public sealed class LocalFaultTests
 
     // Goal: an action that does not fit the state of a server is refused in one line, and changes nothing.
     [Fact]
-    public async Task What_a_server_is_not_ready_for_is_refused()
+    public async Task An_action_that_does_not_fit_the_state_of_a_server_is_refused()
     {
         await using LocalCluster cluster = await Quick.StartAsync(servers: 1);
         LocalServer server = cluster.Servers[0];

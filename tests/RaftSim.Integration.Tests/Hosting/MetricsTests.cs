@@ -11,7 +11,7 @@ public sealed class MetricsTests
 {
     // Goal: the metrics show the state of each server in a process under its own name.
     [Fact]
-    public async Task Every_server_shows_where_it_stands_under_its_own_name()
+    public async Task Every_server_reports_its_status_under_its_own_name()
     {
         using Gauge gauge = new("stands-");
         await using LocalCluster cluster = await StartAsync("stands-");
@@ -119,7 +119,7 @@ public sealed class MetricsTests
     // Goal: each entry that a leader accepts has one commit latency, which is measured before the caller gets its
     // reply. The first entry of a log is not a proposal, so it has none.
     [Fact]
-    public async Task Every_entry_that_the_leader_took_has_one_commit_latency()
+    public async Task Every_entry_that_the_leader_accepted_has_one_commit_latency()
     {
         using Gauge gauge = new("commits");
         await using ServerHost server = Quick.Alone(new SumMachine(), options => options.Name = "commits");
@@ -159,7 +159,7 @@ public sealed class MetricsTests
 
     // Goal: the effects of real disks and connections are measured: syncs of files and folders, and the queues.
     [Fact]
-    public async Task Syncs_are_timed_and_queues_are_seen_over_files_and_TCP()
+    public async Task Syncs_and_queues_are_measured_with_files_and_TCP()
     {
         using Gauge gauge = new("real-");
         using TemporaryFolder folder = new();

@@ -36,7 +36,7 @@ public sealed class NamedAddressTests
 
     // Goal: a listed server is reached although the first record of its name leads to another server.
     [Fact]
-    public async Task A_record_that_leads_to_another_server_is_given_up()
+    public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
         if (!OperatingSystem.IsLinux())
         {

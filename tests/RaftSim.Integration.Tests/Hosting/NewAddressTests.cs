@@ -24,7 +24,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     // contains the new addresses.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_cluster_whose_servers_all_have_new_addresses_goes_on(string engine)
+    public async Task A_cluster_continues_when_all_its_servers_have_new_addresses(string engine)
     {
         _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];
@@ -73,7 +73,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     // Goal: two servers find each other after they have swapped their addresses.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_cluster_whose_servers_have_swapped_addresses_goes_on(string engine)
+    public async Task A_cluster_continues_when_its_servers_have_swapped_addresses(string engine)
     {
         _engine = engine;
         string[] old = ["a:1", "b:1", "c:1"];

@@ -21,14 +21,15 @@ public sealed class OwnPlaceTests
     [InlineData("s2=10.0.0.1:4647", "", "a.example:1", "127.0.0.1:0", "a.example:1")]
     [InlineData("s2=10.0.0.1:4647", "", "", "127.0.0.1:0", "")]
     [InlineData("", "", "", "127.0.0.1:0", "")]
-    public void The_list_of_peers_gives_what_is_not_set(string peer, string bind, string address, string listen, string reached)
+    public void The_list_of_peers_supplies_the_missing_settings(
+        string peer, string bind, string address, string listen, string reached)
     {
         OwnPlace place = OwnPlace.Of(Options(peer, bind, address));
 
         Assert.Equal((IPEndPoint.Parse(listen), new ServerAddress(reached)), (place.Listen, place.Address));
     }
 
-    // Goal: a host name stands for all addresses of the machine, because containers and load balancers change them.
+    // Goal: a host name means all addresses of the machine, because containers and load balancers change them.
     [Fact]
     public void With_a_host_name_the_server_listens_at_all_addresses()
     {
@@ -40,7 +41,7 @@ public sealed class OwnPlaceTests
 
     // Goal: if the list of peers lacks the server, one line says what to add.
     [Fact]
-    public void A_list_without_the_server_is_one_clear_line() => Assert.Equal(
+    public void A_list_without_the_server_is_reported_in_one_line() => Assert.Equal(
         ["Peers \"s2=10.0.0.1:4647\": must include this server, s1=HOST:PORT, unless Bind is set"],
         Options("s2=10.0.0.1:4647", "", "").Problems());
 

@@ -56,7 +56,7 @@ public sealed class ServerHostTests
     // Goal: when a server stops, a read that waits for a leader is reported as refused, because it did nothing. A write
     // is reported with an unknown outcome, because it may have been applied.
     [Fact]
-    public async Task Stopping_answers_whoever_waits_and_says_what_is_known()
+    public async Task Stopping_answers_all_waiting_callers_with_the_known_outcome()
     {
         await using ServerHost server = Quick.Alone(configure: WithAnAbsentPeer);
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
@@ -86,7 +86,7 @@ public sealed class ServerHostTests
 
     // Goal: cancelling a request ends the wait at once, and the server forgets the request.
     [Fact]
-    public async Task A_caller_that_gives_up_leaves_nothing_behind()
+    public async Task A_cancelled_call_leaks_nothing()
     {
         await using ServerHost server = Quick.Alone(configure: WithAnAbsentPeer);
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
@@ -146,7 +146,7 @@ public sealed class ServerHostTests
 
     // Goal: a token that lives as long as the program does not keep the requests that were made with it.
     [Fact]
-    public async Task A_token_does_not_keep_an_answered_request()
+    public async Task A_cancellation_token_does_not_retain_an_answered_request()
     {
         using CancellationTokenSource program = new();
         await using ServerHost server = Quick.Alone();

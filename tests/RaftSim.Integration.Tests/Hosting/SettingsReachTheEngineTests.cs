@@ -60,7 +60,7 @@ public sealed class SettingsReachTheEngineTests : IDisposable
     [Theory]
     [InlineData(typeof(RaftOptions), typeof(ServerOptions))]
     [InlineData(typeof(ServerOptions), typeof(RaftServerOptions))]
-    public void Every_setting_of_the_engine_is_offered_outside(Type inner, Type outer) =>
+    public void Every_engine_setting_is_exposed_in_the_outer_options(Type inner, Type outer) =>
         Assert.All(Settings(inner), name => Assert.NotNull(outer.GetProperty(name)));
 
     private static IEnumerable<string> Settings(Type options) =>

@@ -41,7 +41,7 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.1.0", Engines.Builtin, 3, 133, "aea8e009 bdabfa38 e683736c")]
     [InlineData("access-builtin", Engines.Builtin, 4, 137, "bf3d5818 caaf8dd0 f6467e11")]
     [InlineData("access-dotnext", Engines.DotNext, 8, 141, "942e3daa a5a23611 f31f4c96")]
-    public async Task The_cluster_of_an_earlier_release_goes_on(
+    public async Task The_cluster_of_an_earlier_release_continues(
         string name, string engine, ulong created, ulong modified, string ids)
     {
         AutopilotConfigReply stored = await StartAsync(name, engine);

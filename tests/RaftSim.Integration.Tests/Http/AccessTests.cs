@@ -54,7 +54,7 @@ public sealed class AccessTests
     [Theory]
     [InlineData(-1, 403)]
     [InlineData(60, 200)]
-    public async Task Tokens_end(int seconds, int status)
+    public async Task Tokens_expire(int seconds, int status)
     {
         await using ApiServer api = await StartAsync(options => options.Tokens.Add(new()
         {
@@ -99,7 +99,7 @@ public sealed class AccessTests
     // Goal: a request without a token has no rights, even if the settings have the hash of an empty text. That is what
     // printf "$TOKEN" | sha256sum prints if the variable is not set.
     [Fact]
-    public async Task The_hash_of_an_empty_text_opens_nothing()
+    public async Task The_hash_of_an_empty_string_grants_no_access()
     {
         const string Hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
         AccessToken manager = new() { SecretSha256 = Hash, IsManagement = true };
@@ -110,7 +110,7 @@ public sealed class AccessTests
     // Goal: the rights of several policies are combined, and a denial overrides any permission. The anonymous policy
     // applies to requests without a token.
     [Fact]
-    public async Task A_denial_goes_before_what_other_policies_allow()
+    public async Task A_denial_overrides_what_other_policies_allow()
     {
         await using ApiServer api = await StartAsync(options =>
         {
@@ -163,7 +163,7 @@ public sealed class AccessTests
     [InlineData("operator { policy = \"read\"", "line 1: expected a name, found the end")]
     [InlineData("operator { capabilities = [\"save\"] }", "operator: capability \"save\" must be one of deny, "
         + "snapshot-save, license-read, keyring-read, keyring-rotate, keyring-delete")]
-    public void A_wrong_policy_is_named(string rules, string rule)
+    public void A_wrong_policy_is_reported(string rules, string rule)
     {
         OperatorApiOptions options = new();
         options.Access.Policies["ops"] = rules;
@@ -172,7 +172,7 @@ public sealed class AccessTests
 
     // Goal: the same holds for tokens.
     [Fact]
-    public void A_wrong_token_is_named()
+    public void A_wrong_token_is_reported()
     {
         OperatorApiOptions options = new();
         options.Access.Tokens.Add(new() { Name = "short", Secret = "1234", IsManagement = true });

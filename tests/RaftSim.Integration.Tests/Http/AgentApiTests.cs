@@ -19,7 +19,7 @@ public sealed class AgentApiTests
     [InlineData("/v1/agent/servers", "[\"127.0.0.1:4647\",\"127.0.0.1:4657\"]")]
     [InlineData("/v1/agent/health", "{\"server\":{\"message\":\"ok\",\"ok\":true}}")]
     [InlineData("/v1/agent/health?type=other", "{}")]
-    public async Task A_question_has_its_answer(string path, string body)
+    public async Task Each_endpoint_returns_its_answer(string path, string body)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Servers = 2 });
         Reply reply = await api.SendAsync("GET", path);
@@ -91,7 +91,7 @@ public sealed class AgentApiTests
 
     // Goal: the statistics of every server are up to date, and change with the state of the cluster.
     [Fact]
-    public async Task Figures_follow_the_cluster()
+    public async Task Statistics_follow_the_cluster()
     {
         await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);

@@ -23,22 +23,22 @@ public sealed class ArchiveFuzzTests
 
     // Goal: damaged compression gives one line.
     [Fact]
-    public void Any_file_gives_a_state_or_one_line() => _fuzz.Bytes([_archive], Read);
+    public void Any_file_gives_a_state_or_a_one_line_error() => _fuzz.Bytes([_archive], Read);
 
     // Goal: no header of the tar, with whatever type and size, reserves memory or throws anything else.
     [Fact]
-    public void Any_tar_gives_a_state_or_one_line() => (_fuzz with { Count = 4_000 }).Bytes(
+    public void Any_tar_gives_a_state_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Bytes(
         [Archives.TarOf(_meta, _state), Archives.TarOf(_meta, _state, format: TarEntryFormat.Pax)],
         tar => Read(Archives.Gzip(WithChecksums(tar))));
 
     // Goal: the same for meta.json.
     [Fact]
-    public void Any_description_gives_a_state_or_one_line() => _fuzz.Json(
+    public void Any_description_gives_a_state_or_a_one_line_error() => _fuzz.Json(
         [Encoding.UTF8.GetString(_meta)], meta => Read(Archives.Of(Encoding.UTF8.GetBytes(meta), _state)));
 
     // Goal: the same for state.bin, in which the manifest and each session claim a length.
     [Fact]
-    public void Any_state_gives_a_state_or_one_line() => _fuzz.Bytes([_state], state => Read(Of(state)));
+    public void Any_state_gives_a_state_or_a_one_line_error() => _fuzz.Bytes([_state], state => Read(Of(state)));
 
     // Goal: the headers of tar that extend the next one claim a size, which reserves nothing.
     [Theory]

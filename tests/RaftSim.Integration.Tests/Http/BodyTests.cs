@@ -165,7 +165,7 @@ public sealed class BodyTests
     [InlineData("pretty=0&pretty=1", false)]
     [InlineData("Pretty=1", false)]
     [InlineData("", false)]
-    public async Task Pretty_is_any_value_but_zero(string query, bool isPretty)
+    public async Task Any_value_except_zero_enables_pretty(string query, bool isPretty)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Reply read = await api.SendAsync("GET", $"{RaftPath}?{query}");
@@ -179,7 +179,7 @@ public sealed class BodyTests
 
     // Goal: Leader and Voter depend on the server's state in Raft, and SerfStatus depends on NodeStatus.
     [Fact]
-    public async Task Health_says_who_leads_and_who_votes()
+    public async Task Health_reports_the_leader_and_the_voters()
     {
         FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Sick) };
         await using ApiServer api = await ApiServer.StartAsync(cluster);

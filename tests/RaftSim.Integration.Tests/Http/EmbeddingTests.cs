@@ -141,7 +141,7 @@ public sealed class EmbeddingTests
 
     // Goal: a missing registration is reported in plain words at the start, and not at the first request.
     [Fact]
-    public async Task Missing_server_is_told_at_once()
+    public async Task Missing_server_is_reported_at_once()
     {
         InvalidOperationException fault = await Assert.ThrowsAsync<InvalidOperationException>(
             () => StartAsync(null, app => app.MapOperatorApi()));
@@ -152,7 +152,7 @@ public sealed class EmbeddingTests
 
     // Goal: if a caller disconnects, its request is cancelled without an error.
     [Fact]
-    public async Task Caller_that_goes_away_cancels_the_request()
+    public async Task A_caller_that_disconnects_cancels_the_request()
     {
         WaitingOperator server = new();
         await using WebApplication app = await StartAsync(server, app => app.MapOperatorApi());

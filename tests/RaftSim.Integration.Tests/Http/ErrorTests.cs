@@ -20,7 +20,7 @@ public sealed class ErrorTests
     [InlineData(
         ServerErrorKind.OutcomeUnknown, "the server is shutting down", false,
         "outcome unknown, the change may have happened or may still happen: the server is shutting down")]
-    public async Task Failure_is_told_with_its_text(ServerErrorKind kind, string text, bool forwarded, string expected)
+    public async Task Failure_is_reported_with_its_text(ServerErrorKind kind, string text, bool forwarded, string expected)
     {
         FakeOperator cluster = new() { Script = _ => new ErrorReply(kind, text, forwarded) };
         await using ApiServer api = await ApiServer.StartAsync(cluster);

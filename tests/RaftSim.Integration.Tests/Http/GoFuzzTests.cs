@@ -19,7 +19,7 @@ public sealed class GoFuzzTests
 
     // Goal: any body gives settings or one line, with at most 200 bytes of memory for each byte.
     [Fact]
-    public void Any_body_gives_settings_or_one_line()
+    public void Any_body_gives_settings_or_a_one_line_error()
     {
         Fuzz fuzz = new(BytesPerByte: 200, FixedBytes: 16 << 10);
         fuzz.Texts(_bodies, text => Decode(Encoding.UTF8.GetBytes(text)));
@@ -31,7 +31,7 @@ public sealed class GoFuzzTests
 
     // Goal: an object ends where an independent reader of JSON finds its end, and is refused if that reader refuses it.
     [Fact]
-    public void The_syntax_is_that_of_another_reader()
+    public void The_syntax_check_agrees_with_another_parser()
     {
         foreach (string text in new Mutator(seed: 1).Texts(_bodies).Take(5_000).Where(text => text.StartsWith('{')))
         {
@@ -43,7 +43,7 @@ public sealed class GoFuzzTests
 
     // Goal: any query gives parameters or one line, with at most 200 bytes of memory for each character.
     [Fact]
-    public void Any_query_gives_parameters_or_one_line() => new Fuzz(BytesPerByte: 200, FixedBytes: 16 << 10).Texts(
+    public void Any_query_gives_parameters_or_a_one_line_error() => new Fuzz(BytesPerByte: 200, FixedBytes: 16 << 10).Texts(
         [
             "stale=true&per_page=20&wait=1m30s&index=7&pretty&address=127.0.0.1:4647",
             "address=%5B::1%5D:4647&region=a+b&x;y=%zz",

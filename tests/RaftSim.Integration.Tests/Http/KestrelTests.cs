@@ -87,7 +87,7 @@ public sealed class KestrelTests : IAsyncLifetime
     [InlineData("Transfer-Encoding: chunked\r\n", "2\r\n[}\r\n0\r\n\r\n", NoValueText)]
     [InlineData("Content-Type: a/b\r\nContent-Length: 1\r\n", "}", NoValueText)]
     [InlineData("Transfer-Encoding: chunked\r\n", "zz\r\n{}\r\n0\r\n\r\n", "Bad chunk size data.")]
-    public async Task Body_is_judged_as_it_comes_in(string headers, string body, string reason)
+    public async Task A_body_is_checked_as_it_arrives(string headers, string body, string reason)
     {
         string reply = await SendAsync($"PUT {ConfigPath} HTTP/1.1\r\n{headers}", body);
         (string head, string[] replyHeaders, string text) = Split(reply);
@@ -101,7 +101,7 @@ public sealed class KestrelTests : IAsyncLifetime
     [InlineData("Transfer-Encoding: chunked\r\n", "1\r\n{\r\n1\r\n}\r\n0\r\n\r\n")]
     [InlineData("Content-Length: 2\r\nContent-Type: text/plain\r\n", "{}")]
     [InlineData("Content-Length: 2\r\nExpect: 100-continue\r\n", "{}")]
-    public async Task Good_body_is_taken_in_any_form(string headers, string body)
+    public async Task A_valid_body_is_accepted_in_any_form(string headers, string body)
     {
         string reply = await SendAsync($"PUT {ConfigPath} HTTP/1.1\r\n{headers}", body);
         const string Continue = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -127,7 +127,7 @@ public sealed class KestrelTests : IAsyncLifetime
     [InlineData("accept-encoding: br\r\nAccept-Encoding: deflate\r\n", "deflate")]
     [InlineData("Accept-Encoding: gzip;q=1.0\r\n", null)]
     [InlineData("Accept-Encoding: gzip\r\nConnection: close, Upgrade\r\nUpgrade: websocket\r\n", null)]
-    public async Task Coding_is_announced(string header, string? coding)
+    public async Task The_content_encoding_is_announced(string header, string? coding)
     {
         (string head, string[] headers, _) = Split(await SendAsync($"GET {ConfigPath} HTTP/1.1\r\n{header}"));
         Assert.Equal("HTTP/1.1 200 OK", head);

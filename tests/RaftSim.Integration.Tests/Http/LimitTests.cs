@@ -31,7 +31,7 @@ public sealed class LimitTests
         "Error parsing autopilot config: Request body did not arrive within 200ms")]
     [InlineData(Put + "Content-Length: 300\r\nConnection: close\r\n\r\n\"{299}", "413 Payload Too Large",
         "Error parsing autopilot config: Request body is larger than 200 bytes")]
-    public async Task Too_much_or_too_slow_is_refused(string request, string status, string body)
+    public async Task Oversized_or_slow_requests_are_refused(string request, string status, string body)
     {
         await using WebApplication app = await StartAsync(limits =>
         {
@@ -91,7 +91,7 @@ public sealed class LimitTests
 
     // Goal: an invalid limit prevents the start, and is reported with its rule.
     [Fact]
-    public async Task A_wrong_limit_is_named()
+    public async Task A_wrong_limit_is_reported()
     {
         OptionsValidationException wrong = await Assert.ThrowsAsync<OptionsValidationException>(
             () => StartAsync(limits => limits.IdleTimeout = Duration.Zero));

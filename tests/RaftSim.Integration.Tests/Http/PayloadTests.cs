@@ -67,7 +67,7 @@ public sealed class PayloadTests
     [InlineData("\"a\nb\"", "invalid character '\\n' in string literal")]
     [InlineData("\"\\x\"", "invalid character 'x' in string escape code")]
     [InlineData("\"\\u00g0\"", "invalid character 'g' in \\u hexadecimal character escape")]
-    public Task Broken_JSON_is_refused_in_the_words_of_Go(string body, string reason) => Refuses(body, reason);
+    public Task Broken_JSON_is_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
     // Goal: a value of the wrong type is reported with its field, and the first error counts.
     [Theory]
@@ -92,7 +92,7 @@ public sealed class PayloadTests
     [InlineData("{\"MinQuorum\":true,\"MaxTrailingLogs\":true}", "bool", "MinQuorum", "uint")]
     [InlineData("{\"MinQuorum\":true,\"MinQuorum\":1}", "bool", "MinQuorum", "uint")]
     [InlineData("{\"LastContactThreshold\":\"x\",\"MinQuorum\":true}", "bool", "MinQuorum", "uint")]
-    public Task Wrong_type_is_refused_in_the_words_of_Go(string body, string kind, string field, string type) =>
+    public Task A_wrong_type_is_refused_with_the_error_text_of_Go(string body, string kind, string field, string type) =>
         Refuses(body, $"json: cannot unmarshal {kind} into Go struct field "
             + $"{(type is "string" ? "" : ".Alias")}.{field} of type {type}");
 
@@ -108,7 +108,7 @@ public sealed class PayloadTests
     [InlineData("{\"LastContactThreshold\":\"1d\"}", "time: unknown unit \"d\" in duration \"1d\"")]
     [InlineData("{\"LastContactThreshold\":\" 1s\"}", "time: invalid duration \" 1s\"")]
     [InlineData("{\"ServerStabilizationTime\":\"y\",\"LastContactThreshold\":\"x\"}", "time: invalid duration \"x\"")]
-    public Task Other_mistakes_are_refused_in_the_words_of_Go(string body, string reason) => Refuses(body, reason);
+    public Task Other_mistakes_are_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
     // Goal: everything that Go's decoder tolerates is accepted, and missing members become zero.
     [Theory]
@@ -123,7 +123,7 @@ public sealed class PayloadTests
     [InlineData("{\"CreateIndex\":99999,\"ModifyIndex\":18446744073709551615}")]
     [InlineData("{\"MinQuorum\":5,\"MinQuorum\":0}")]
     [InlineData("{\"CleanupDeadServers\":true,\"cleanupdeadservers\":false}")]
-    public Task Everything_left_out_is_zero(string body) => Accepts(body, Zero);
+    public Task Omitted_fields_are_zero(string body) => Accepts(body, Zero);
 
     // Goal: names match in upper and lower case and with escapes. The last of several equal names counts, unless its
     // value is null.
@@ -191,7 +191,7 @@ public sealed class PayloadTests
 
     // Goal: any random body is either accepted or refused, and never causes a failure.
     [Fact]
-    public async Task Random_bytes_are_refused_or_taken_but_never_a_failure()
+    public async Task Random_bytes_are_refused_or_accepted_but_never_crash_the_parser()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Gen<byte> any = Gen.Choose(0, 255).Select(value => (byte)value);
@@ -208,7 +208,7 @@ public sealed class PayloadTests
 
     // Goal: this parser accepts the same texts as System.Text.Json.
     [Fact]
-    public async Task Syntax_is_judged_as_by_another_parser()
+    public async Task The_syntax_check_agrees_with_another_parser()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         const string Good = """[{"b":[-1.5e+3,0,"\u00e9\n\"",true],"":{}},null,[],false ]""";

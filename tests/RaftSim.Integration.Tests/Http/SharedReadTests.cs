@@ -22,7 +22,7 @@ public sealed class SharedReadTests
 
     // Goal: a caller never gets the reply to a request that was sent before it came. Callers that wait together share one.
     [Fact]
-    public async Task Callers_share_only_a_request_that_is_sent_after_they_came()
+    public async Task Callers_share_only_a_request_that_is_sent_after_they_arrived()
     {
         Task<Answer> first = ReadAsync();
         Question one = await _server.NextAsync();

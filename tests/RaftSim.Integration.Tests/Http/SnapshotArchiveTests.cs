@@ -88,7 +88,7 @@ public sealed class SnapshotArchiveTests
     [Theory]
     [InlineData(RestoreVerb.Verify, "failed to restore from snapshot: the leader was lost; nothing was changed")]
     [InlineData(RestoreVerb.Commit, "outcome unknown: it is gone")]
-    public async Task An_unknown_outcome_is_told_only_of_the_last_step(RestoreVerb verb, string text)
+    public async Task An_unknown_outcome_is_reported_only_of_the_last_step(RestoreVerb verb, string text)
     {
         FakeOperator cluster = new();
         await using ApiServer api = await ApiServer.StartAsync(cluster);

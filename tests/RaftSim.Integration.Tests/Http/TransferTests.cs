@@ -85,7 +85,7 @@ public sealed class TransferTests
     [InlineData(ServerErrorKind.Refused, false, 500, "x")]
     [InlineData(ServerErrorKind.Refused, true, 500, "rpc error: x")]
     [InlineData(ServerErrorKind.NoLeader, false, 500, "No cluster leader")]
-    public async Task Failure_is_told_with_its_status(ServerErrorKind kind, bool forwarded, int status, string text)
+    public async Task Failure_is_reported_with_its_status(ServerErrorKind kind, bool forwarded, int status, string text)
     {
         FakeOperator cluster = new() { Script = _ => new ErrorReply(kind, "x", forwarded) };
         await using ApiServer api = await ApiServer.StartAsync(cluster);

@@ -53,7 +53,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     // Goal: ten thousand simultaneous requests, as many slow callers, and garbage on every port cause no election, and
     // the use of memory stays limited. The cluster accepts writes before and after each crowd.
     [Fact]
-    public async Task A_crowd_disturbs_no_election()
+    public async Task Many_callers_cause_no_election()
     {
         string term = await TermAsync();
         byte[] read = Encoding.ASCII.GetBytes($"GET {Configuration} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");

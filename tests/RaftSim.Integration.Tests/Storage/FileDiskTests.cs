@@ -81,7 +81,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
 
     // Goal: closing the disk carries out all queued operations, and reports them.
     [Fact]
-    public void Disposal_drains()
+    public void Disposal_completes_pending_operations()
     {
         _disk.Submit(new(1, DiskOpKind.Create, A));
         _disk.Submit(new(2, DiskOpKind.Write, A, Data: new byte[] { 1, 2, 3 }));

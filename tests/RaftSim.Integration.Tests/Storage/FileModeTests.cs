@@ -20,7 +20,7 @@ public sealed class FileModeTests : IDisposable
     // does not inherit the mode of an unfinished one.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task What_a_cluster_stores_is_for_its_owner_only(string engine)
+    public async Task Stored_data_is_accessible_only_to_its_owner(string engine)
     {
         await using InProcess cluster = InProcess.Start(
             _folder.Path, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", "new/parents/data", "--engine", engine);

@@ -14,7 +14,7 @@ public sealed class FileSyncTests
     [Theory]
     [InlineData(InvalidArgument, 0, "first, second")]
     [InlineData(0, InputOutputError, "first")]
-    public void Weaker_sync_counts_where_the_full_one_is_not_supported(int first, int second, string asked)
+    public void A_weaker_sync_is_used_where_the_full_one_is_not_supported(int first, int second, string asked)
     {
         List<string> calls = [];
 
@@ -41,7 +41,7 @@ public sealed class FileSyncTests
 
     // Goal: if a file system cannot sync folders, the error names that cause, and not only "Invalid argument".
     [Fact]
-    public void File_system_that_cannot_sync_folders_is_named()
+    public void File_system_that_cannot_sync_folders_is_reported()
     {
         IOException fault = Assert.Throws<IOException>(
             () => FileSync.Require("/data", isFolder: true, () => InvalidArgument));

@@ -100,7 +100,7 @@ public sealed class HttpsTests : IDisposable
         Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: whoever forgets the s of https, or adds one, learns what is wrong: from the reply, and from one line in the log.
+    // Goal: a caller that uses the wrong scheme learns what is wrong from the reply, and the log has one line about it.
     [Fact]
     public async Task Wrong_scheme_is_explained()
     {

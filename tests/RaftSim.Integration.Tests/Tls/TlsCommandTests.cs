@@ -65,7 +65,7 @@ public sealed class TlsCommandTests : IDisposable
     [InlineData("10.0.0.1", "10.0.0.1", false, "TLS (--tls-cert-file) and no access control (--acl)")]
     [InlineData("127.0.0.1", "10.0.0.1", false, "TLS (--tls-cert-file)")]
     [InlineData("0.0.0.0", "127.0.0.1", true, "TLS (--tls-cert-file)")]
-    public void Open_server_warns(string http, string rpc, bool hasTokens, string missing)
+    public void An_unprotected_server_warns(string http, string rpc, bool hasTokens, string missing)
     {
         using StringWriter error = new();
         Terminal terminal = new() { Out = TextWriter.Null, Error = error, Folder = _folder.Path };
@@ -80,7 +80,7 @@ public sealed class TlsCommandTests : IDisposable
     [InlineData("127.0.0.1", "TLS (Tls)", 0)]
     [InlineData("10.0.0.1", "TLS (Tls)", 1)]
     [InlineData("10.0.0.1", null, 0)]
-    public void Open_port_is_logged(string address, string? missing, int lines)
+    public void An_unprotected_port_is_logged(string address, string? missing, int lines)
     {
         ListeningLogger logger = new();
         ServerLog.WarnIfOpen(logger, "s1", new(IPAddress.Parse(address), 1), missing is null ? [] : [missing]);

@@ -41,7 +41,7 @@ public sealed class TlsFileTests : IDisposable
     [InlineData("EC PRIVATE KEY", null)]
     [InlineData("ENCRYPTED PRIVATE KEY", WayOut)]
     [InlineData("Proc-Type: 4,ENCRYPTED", WayOut)]
-    public void Kinds_of_keys(string kind, string? rule)
+    public void Each_kind_of_key_is_accepted_or_refused_as_documented(string kind, string? rule)
     {
         TlsOptions options = _authority.Issue();
         using ECDsa key = ECDsa.Create();
@@ -78,7 +78,7 @@ public sealed class TlsFileTests : IDisposable
 
     // Goal: each mistake gets one line with the setting, its value and the rule.
     [Fact]
-    public void Mistakes_are_named()
+    public void Mistakes_are_reported()
     {
         TlsOptions good = _authority.Issue();
         File.WriteAllText(_authority.PathOf("empty.pem"), "");

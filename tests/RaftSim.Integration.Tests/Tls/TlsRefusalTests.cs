@@ -43,7 +43,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("server.west.nomad", 0, 10, "for server.west.nomad, localhost, not for server.global.nomad")]
     [InlineData("server.global.nomad", -9, -2, "its certificate expired at ")]
     [InlineData("server.global.nomad", 2, 9, "its certificate is valid only from ")]
-    public async Task Certificate_decides(string name, int fromDay, int toDay, string? reason)
+    public async Task The_certificate_decides_whether_a_peer_is_accepted(string name, int fromDay, int toDay, string? reason)
     {
         TlsOptions options = _authority.Issue(name, TimeSpan.FromDays(fromDay), TimeSpan.FromDays(toDay));
         await SendAsync(options, reason);
@@ -110,7 +110,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
 
     // Goal: a stranger that begins with TLS and then stops does not keep its connection.
     [Fact]
-    public async Task Half_a_handshake_expires()
+    public async Task An_incomplete_handshake_times_out()
     {
         using RawPeer stranger = await RawPeer.ConnectAsync(_server.BoundEndPoint);
         await stranger.SayAsync([22, 3, 1, 0, 200, 1]);

@@ -60,7 +60,7 @@ public sealed class TlsTrustTests : IDisposable
     [InlineData("one file")]
     [InlineData("other label")]
     [InlineData("two keys")]
-    public async Task Forms_of_files(string form)
+    public async Task Each_file_format_is_accepted_or_refused_as_documented(string form)
     {
         TlsOptions options = _root.Issue();
         string key = await File.ReadAllTextAsync(options.KeyFile);
@@ -104,7 +104,7 @@ public sealed class TlsTrustTests : IDisposable
 
     // Goal: a server refuses a client of an authority that only has the name of a trusted one. The command names the cause.
     [Fact]
-    public async Task A_client_of_a_namesake_is_refused()
+    public async Task A_client_of_another_authority_with_the_same_name_is_refused()
     {
         using TestAuthority namesake = new("middle", _root);
         TlsOptions client = namesake.Issue();
@@ -154,7 +154,7 @@ public sealed class TlsTrustTests : IDisposable
     [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is damaged or of another kind")]
     [InlineData("encrypted", "key", "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password")]
     [InlineData("ed25519", "key", "must be an RSA or ECDSA key, as .NET requires for TLS; ")]
-    public async Task The_true_reason_is_named(string fault, string file, string reason)
+    public async Task The_true_reason_is_reported(string fault, string file, string reason)
     {
         TlsOptions options = _root.Issue();
         string own = await File.ReadAllTextAsync(options.CertFile);
@@ -181,7 +181,7 @@ public sealed class TlsTrustTests : IDisposable
 
     // Goal: an authority with an RSA key and without a key identifier signs certificates, as with Nomad's command.
     [Fact]
-    public async Task An_authority_of_another_tool_signs()
+    public async Task An_authority_created_by_another_tool_can_sign()
     {
         using RSA key = RSA.Create(2_048);
         CertificateRequest request = new("CN=other", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);

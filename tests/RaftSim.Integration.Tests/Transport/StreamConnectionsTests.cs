@@ -23,7 +23,7 @@ public sealed class StreamConnectionsTests
     // Goal: a copy of a server cannot ask for votes in the name of the original. A server accepts a caller that is not at its
     // configured address only from the address that counts for it.
     [Fact]
-    public async Task A_caller_that_has_moved_is_accepted_only_from_its_place()
+    public async Task A_caller_that_has_moved_is_accepted_only_from_its_current_address()
     {
         await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(_server, new("copy:1")));
         await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(new(3, 3), new("a:2")));

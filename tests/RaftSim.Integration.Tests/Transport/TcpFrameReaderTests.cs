@@ -11,7 +11,7 @@ public sealed class TcpFrameReaderTests
 {
     // Goal: for any sizes and splits, each body is returned complete and in order, and all memory is released.
     [Property(Replay = "1,7")]
-    public void Every_body_comes_out_whole(NonEmptyArray<PositiveInt> sizes, NonEmptyArray<PositiveInt> cuts)
+    public void Every_body_is_read_completely(NonEmptyArray<PositiveInt> sizes, NonEmptyArray<PositiveInt> cuts)
     {
         byte[][] bodies = [.. sizes.Get.Select((size, at) => Body(size.Get * size.Get * 50, at))];
         byte[] stream = [.. bodies.SelectMany(body => RawPeer.Frame(body))];
@@ -61,7 +61,7 @@ public sealed class TcpFrameReaderTests
 
     // Goal: an unfinished frame cannot displace newer ones, and a frame from a stranger cannot displace one from a server.
     [Fact]
-    public void Oldest_frame_of_a_stranger_makes_room()
+    public void The_oldest_frame_of_an_unverified_peer_is_evicted_first()
     {
         List<string> lost = [];
         TcpFrameMemory memory = new(100);

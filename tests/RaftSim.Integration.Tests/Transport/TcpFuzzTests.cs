@@ -11,7 +11,8 @@ public sealed class TcpFuzzTests
 {
     // Goal: frames are returned or refused, and the length in a header reserves one block at most.
     [Fact]
-    public void Any_bytes_give_frames_or_one_line() => new Fuzz(BytesPerByte: 8, FixedBytes: 64 << 10) { Count = 20_000 }.Bytes(
+    public void Any_bytes_give_frames_or_a_one_line_error() =>
+        new Fuzz(BytesPerByte: 8, FixedBytes: 64 << 10) { Count = 20_000 }.Bytes(
         [[.. RawPeer.Frame([1]), .. RawPeer.Frame(new byte[20]), .. RawPeer.Frame([2, 3])], RawPeer.Frame(new byte[5_000])],
         static stream =>
         {

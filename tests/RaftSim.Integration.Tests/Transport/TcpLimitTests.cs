@@ -25,7 +25,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
     // Goal: strangers that start large frames and never finish them use a limited amount of memory, and a server still
     // gets the memory it needs.
     [Fact]
-    public async Task Unfinished_frames_of_strangers_make_room_for_those_of_servers()
+    public async Task Incomplete_frames_of_unverified_peers_are_evicted_for_those_of_servers()
     {
         TaskCompletionSource<Envelope> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TcpTransport server = Start(
@@ -46,7 +46,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
 
     // Goal: the transport does not wait forever for the rest of a frame.
     [Fact]
-    public async Task Frame_that_does_not_end_ends_the_connection()
+    public async Task An_incomplete_frame_times_out_and_ends_the_connection()
     {
         await using TcpTransport server = Start(TcpHarness.Quick);
         RawPeer peer = await IntroduceAsync(server);
@@ -88,7 +88,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
 
     // Goal: any number of idle strangers cannot keep out a server, neither a new one nor one that is already connected.
     [Fact]
-    public async Task Strangers_never_lock_out_a_server()
+    public async Task Unverified_peers_never_lock_out_a_server()
     {
         SemaphoreSlim arrivals = new(0);
         await using TcpTransport server = Start(TcpHarness.Quick with { IncomingMax = 8 }, _ => arrivals.Release());
@@ -109,7 +109,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
 
     // Goal: strangers that send one message each and then nothing cannot keep out a server, either.
     [Fact]
-    public async Task Places_of_the_silent_go_to_newcomers()
+    public async Task Silent_connections_are_evicted_for_new_ones()
     {
         SemaphoreSlim arrivals = new(0);
         await using TcpTransport server = Start(TcpHarness.Quick with { IncomingMax = 4 }, _ => arrivals.Release());
@@ -124,7 +124,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
     // Goal: strangers do not get any of the few reader threads, which are reserved for servers, so they do not slow
     // down the others.
     [Fact]
-    public async Task Strangers_get_no_thread()
+    public async Task Unverified_peers_get_no_thread()
     {
         TaskCompletionSource onThread = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TcpTransport server = Start(TcpHarness.Quick with { ReaderThreadsMax = 1 }, _ =>
@@ -164,7 +164,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
 
     // Goal: wrong addresses that strangers give for replies do not use up resources that servers need.
     [Fact]
-    public async Task Wrong_addresses_make_room_for_right_ones()
+    public async Task Queues_of_unreachable_addresses_are_evicted_for_reachable_ones()
     {
         await using TcpTransport sender = Start(TcpHarness.Quick with { PeersMax = 3 });
         TransportEndpoint other = await _world.StartAsync();
@@ -187,7 +187,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
     [InlineData(1_024, 274)]
     [InlineData(4_096, 1_024)]
     [InlineData(ulong.MaxValue, 1_024)]
-    public void Connections_leave_files_for_the_server(ulong filesMax, int connectionsMax) =>
+    public void Connections_leave_file_descriptors_for_the_server(ulong filesMax, int connectionsMax) =>
         Assert.Equal(connectionsMax, OpenFiles.ConnectionsMax(1_024, filesMax));
 
     // Returns the beginning of a frame.

@@ -58,7 +58,7 @@ public sealed class TcpNameTests : IAsyncDisposable
 
     // Goal: if no address works, the log shows the result for each of them.
     [Fact]
-    public async Task Every_address_that_failed_is_named()
+    public async Task Every_address_that_failed_is_reported()
     {
         using RawListener mute = new();
         int port = IPEndPoint.Parse(mute.Address.Value).Port;

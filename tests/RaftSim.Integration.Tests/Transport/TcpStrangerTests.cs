@@ -31,7 +31,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("\u0016\u0003\u0001\u0002\u0001 nothing that ends, nothing that ends, nothing that ends, nothing that ends")]
     [InlineData("RaftSim\n")]
     [InlineData("RaftSim 1 control\nand more")]
-    public async Task Nonsense_is_refused(string nonsense)
+    public async Task Invalid_input_is_refused(string nonsense)
     {
         using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         await stranger.SayAsync(nonsense);
@@ -42,7 +42,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
 
     // Goal: a caller that connects and sends nothing cannot keep its connection forever.
     [Fact]
-    public async Task Silence_is_refused()
+    public async Task A_silent_connection_is_closed()
     {
         using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         Assert.Equal("", await stranger.HearAsync());
@@ -67,7 +67,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     // Goal: if a server opens a stream to one that does not accept streams yet, it is refused without a warning,
     // because it will try again.
     [Fact]
-    public async Task A_stream_that_comes_too_early_is_no_warning()
+    public async Task A_stream_that_arrives_too_early_causes_no_warning()
     {
         using RawPeer early = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         await early.SayAsync("RaftSim 1 stream\n");
@@ -109,7 +109,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
 
     // Goal: during an upgrade, a server skips messages that only newer servers understand, and handles the others.
     [Fact]
-    public async Task Message_of_a_newer_format_is_passed_over()
+    public async Task A_message_of_a_newer_format_is_skipped()
     {
         using RawPeer peer = await RawPeer.IntroducedAsync(Transport.BoundEndPoint);
         byte[] newer = RawPeer.Body(_server.Address, round: 1);

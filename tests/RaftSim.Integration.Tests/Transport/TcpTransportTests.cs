@@ -12,7 +12,7 @@ public sealed class TcpTransportTests
 {
     // Goal: a port that is in use is reported in one line with its address, which the command line can print.
     [Fact]
-    public async Task Port_in_use_is_told_by_address()
+    public async Task A_port_in_use_is_reported_with_its_address()
     {
         await using TcpTransport first = new(TcpHarness.Quick, _ => { });
         first.Start();
@@ -24,7 +24,7 @@ public sealed class TcpTransportTests
 
     // Goal: an address of another machine is distinguished from a port that is in use.
     [Fact]
-    public async Task Foreign_address_is_told()
+    public async Task An_address_of_another_machine_is_reported()
     {
         await using TcpTransport transport = new(
             TcpHarness.Quick with { Listen = new(IPAddress.Parse("192.0.2.1"), 0) }, _ => { });
@@ -138,7 +138,7 @@ public sealed class TcpTransportTests
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
     [InlineData("RaftSim 2 refused\n", "it uses transport version 2, but this server uses 1")]
-    public async Task Stranger_in_the_place_of_a_server_is_told(string answer, string reason)
+    public async Task A_program_that_is_not_a_server_is_reported(string answer, string reason)
     {
         ListeningLogger logger = new();
         await using TcpHarness world = new(logger: logger);
@@ -154,7 +154,7 @@ public sealed class TcpTransportTests
     // Goal: if a server accepts a connection but reads nothing, the connection is closed after the write timeout and
     // opened again.
     [Fact]
-    public async Task Stuck_connection_is_broken_and_made_anew()
+    public async Task A_stuck_connection_is_closed_and_reopened()
     {
         ListeningLogger logger = new();
         await using TcpHarness world = new(
@@ -176,7 +176,7 @@ public sealed class TcpTransportTests
 
     // Goal: a damaged frame between two servers breaks one connection, and the servers continue.
     [Fact]
-    public async Task Damage_on_the_way_is_survived()
+    public async Task Corruption_in_transit_is_survived()
     {
         await using TcpHarness world = new();
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
@@ -213,7 +213,7 @@ public sealed class TcpTransportTests
 
     // Goal: the connection to a server that has left the cluster is closed after a time, and opened again if the server returns.
     [Fact]
-    public async Task Idle_connection_is_closed_and_made_anew()
+    public async Task An_idle_connection_is_closed_and_reopened()
     {
         await using TcpHarness world = new(TcpHarness.Quick with { IdleTimeout = TimeSpan.FromMilliseconds(40) });
         using RawListener listener = new();
@@ -236,7 +236,7 @@ public sealed class TcpTransportTests
 
     // Goal: a stopped server leaves no threads or connections, and its port is free at once.
     [Fact]
-    public async Task Disposal_leaves_nothing()
+    public async Task Disposal_leaks_nothing()
     {
         await using TcpHarness world = new();
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());

@@ -10,7 +10,7 @@ public sealed class CampaignRecordTests
     // Goal: four parts that ran separately can be joined in any order. The result equals one run of all seeds,
     // including the failures.
     [Fact]
-    public void Joined_parts_are_the_same_as_one_run()
+    public void Merged_parts_equal_one_run()
     {
         CampaignRecord whole = Run(1, 12);
         CampaignRecord joined = Written(Run(4, 6));
@@ -70,7 +70,7 @@ public sealed class CampaignRecordTests
     [InlineData("\"Events\":", "\"Evens\":", "it was not written by simulate --results")]
     [InlineData("\"Program\": \"1\"", "\"Program\": null", "it was not written by simulate --results")]
     [InlineData("\"1..2\"", "null", "Seeds \"\" is not a range A..B, or overlaps another one")]
-    public void A_damaged_file_is_rejected_by_its_cause(string text, string damaged, string reason)
+    public void A_damaged_file_is_rejected_with_the_cause(string text, string damaged, string reason)
     {
         string json = Run(1, 2).ToJson();
         Assert.Contains(text, json, StringComparison.Ordinal);

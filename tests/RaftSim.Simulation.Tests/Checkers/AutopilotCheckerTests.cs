@@ -47,7 +47,7 @@ public sealed class AutopilotCheckerTests
     // Goal: the removal of a server that was heard within the failure timeout is detected. At first, every server has
     // that much time to be heard.
     [Fact]
-    public void A_removal_of_a_live_server_is_seen()
+    public void A_removal_of_a_live_server_is_detected()
     {
         Configure(Members([0, 1, 2]));
         Pass(Timeout, heard: [1]);
@@ -58,7 +58,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a leader that removes itself is detected.
     [Fact]
-    public void A_leader_that_removes_itself_is_seen()
+    public void A_leader_that_removes_itself_is_detected()
     {
         Configure(Members([0, 1, 2]));
         Pass(Timeout * 2, heard: [1, 2]);
@@ -67,7 +67,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a removal is detected if the clean-up of dead servers is off, or if it would leave fewer than MinQuorum voters.
     [Fact]
-    public void A_removal_that_the_settings_forbid_is_seen()
+    public void A_removal_that_the_settings_forbid_is_detected()
     {
         Configure(Members([0, 1, 2]));
         Set(Config with { CleanupDeadServers = false });
@@ -79,7 +79,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a removal is detected if it would leave only the leader, or no live majority.
     [Fact]
-    public void A_removal_that_leaves_no_live_majority_is_seen()
+    public void A_removal_that_leaves_no_live_majority_is_detected()
     {
         Configure(Members([0, 1, 2, 3, 4]));
         Pass(Timeout * 2, heard: [1]);
@@ -94,7 +94,7 @@ public sealed class AutopilotCheckerTests
     // the zone would be forgotten. The removal is fine if another server is in the same zone, or if the zone of another
     // server is unknown.
     [Fact]
-    public void A_removal_of_the_last_of_a_zone_is_seen()
+    public void A_removal_of_the_last_server_of_a_zone_is_detected()
     {
         Configure(Members([0, 1], 2));
         AutopilotState told = Told(StateOf(2), "a", "b", "c");
@@ -115,7 +115,7 @@ public sealed class AutopilotCheckerTests
     // Goal: once autopilot has run for long enough, a vote for a non-voter that has not been healthy for the required
     // time is detected.
     [Fact]
-    public void A_promotion_before_its_time_is_seen()
+    public void A_premature_promotion_is_detected()
     {
         Configure(Members([0, 1], 2));
         Compute(StateOf(2, behind: 300));
@@ -145,7 +145,7 @@ public sealed class AutopilotCheckerTests
     // Goal: without an upgrade, a demotion is detected unless the server is in a zone while zones are enabled, or is a
     // read replica.
     [Fact]
-    public void A_demotion_without_a_cause_is_seen()
+    public void A_demotion_without_a_cause_is_detected()
     {
         Configure(Members([0, 1, 2]));
         Caught(_safety, () => Act(EventAction.Demote, 2, Members([0, 1], 2)));
@@ -161,7 +161,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a vote for a read replica is detected, however healthy the replica is.
     [Fact]
-    public void A_promotion_of_a_replica_is_seen()
+    public void A_promotion_of_a_replica_is_detected()
     {
         Configure(Members([0, 1], 2));
         Compute(StateOf(2));
@@ -188,7 +188,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a correct state passes, and each wrong value in it is detected.
     [Fact]
-    public void A_state_that_is_not_so_is_seen()
+    public void An_incorrect_state_is_detected()
     {
         Configure(Members([0, 1], 2));
         AutopilotState good = StateOf(2);
@@ -209,7 +209,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: the time since which a server is healthy may be reset only when its health changes.
     [Fact]
-    public void A_clock_of_health_that_starts_again_for_nothing_is_seen()
+    public void An_unjustified_reset_of_StableSince_is_detected()
     {
         Configure(Members([0, 1], 2));
         AutopilotState first = StateOf(2);
@@ -225,7 +225,7 @@ public sealed class AutopilotCheckerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_server_that_leaves_right_behind_a_state_is_first_seen_when_it_is_back(bool isFirst)
+    public void A_server_that_leaves_right_after_a_state_is_new_when_it_returns(bool isFirst)
     {
         Configure(Members([0, 1], 2));
         if (!isFirst)
@@ -243,7 +243,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: no false alarm if one server came back before a new state, and another leaves in the step of that state.
     [Fact]
-    public void Servers_that_leave_before_and_with_a_state_are_told_apart()
+    public void Servers_that_leave_before_and_with_a_state_are_distinguished()
     {
         Configure(Members([0, 1], 2));
         Compute(StateOf(2));
@@ -257,7 +257,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: a report that a server sent to an earlier leader does not count as a current one.
     [Fact]
-    public void A_report_from_before_this_leader_is_seen()
+    public void A_report_from_before_this_leader_is_detected()
     {
         Configure(Members([0, 1], 2));
         AutopilotState state = StateOf(2);
@@ -268,7 +268,7 @@ public sealed class AutopilotCheckerTests
 
     // Goal: callers get a state that a leader had between the request and the reply.
     [Fact]
-    public void An_answer_with_an_old_state_is_seen()
+    public void An_answer_with_an_old_state_is_detected()
     {
         Configure(Members([0, 1], 2));
         AutopilotState first = StateOf(2);

@@ -21,7 +21,7 @@ public sealed class CallersAnsweredTests
     [Theory]
     [InlineData(999, false)]
     [InlineData(1_000, true)]
-    public void A_caller_that_waits_for_longer_than_an_election_timeout_is_seen(long milliseconds, bool isSeen)
+    public void A_caller_that_waits_for_longer_than_an_election_timeout_is_detected(long milliseconds, bool isSeen)
     {
         ProposeRequest write = Forward(term: 3);
         Follow(term: 4);
@@ -32,7 +32,7 @@ public sealed class CallersAnsweredTests
     // Goal: a caller may wait longer if the state machine still has to apply its command, if the command was sent to
     // the current leader, or if the server has taken no step.
     [Fact]
-    public void A_caller_that_has_to_wait_is_fine()
+    public void A_caller_that_has_to_wait_is_no_violation()
     {
         ProposeRequest slow = Forward(term: 3);
         ProposeRequest present = Forward(term: 4);

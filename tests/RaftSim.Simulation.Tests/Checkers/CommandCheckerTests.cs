@@ -21,7 +21,7 @@ public sealed class CommandCheckerTests
     // Goal: state machines that apply different commands at the same index are detected (dissertation §3.2, State
     // Machine Safety).
     [Fact]
-    public void State_machine_safety_sees_another_command_at_an_index()
+    public void State_machine_safety_detects_another_command_at_an_index()
     {
         _machines.Applied(Applied(0, 1, 1, "a"));
         Assert.Contains(
@@ -32,7 +32,7 @@ public sealed class CommandCheckerTests
 
     // Goal: a command that is skipped, applied twice or applied out of order is detected.
     [Fact]
-    public void State_machine_safety_sees_commands_left_out_or_out_of_order()
+    public void State_machine_safety_detects_commands_left_out_or_out_of_order()
     {
         _machines.Applied(Applied(0, 1, 1, "a"));
         _machines.Applied(Applied(0, 2, 1, "b"));
@@ -46,7 +46,7 @@ public sealed class CommandCheckerTests
 
     // Goal: state machines that return different results are detected, because they are not deterministic.
     [Fact]
-    public void State_machine_safety_sees_different_answers()
+    public void State_machine_safety_detects_different_answers()
     {
         _machines.Applied(Applied(0, 1, 1, "a", "yes"));
         Assert.Contains(
@@ -57,7 +57,7 @@ public sealed class CommandCheckerTests
 
     // Goal: a command that is applied before it is committed is detected.
     [Fact]
-    public void State_machine_safety_sees_commands_that_are_not_committed()
+    public void State_machine_safety_detects_commands_that_are_not_committed()
     {
         Caught(_machines, () => _machines.Applied(Applied(0, 4, 1, "d")));
         Caught(_machines, () => _machines.Applied(Applied(0, 2, 2, "b")));
@@ -75,7 +75,7 @@ public sealed class CommandCheckerTests
 
     // Goal: a command that was duplicated in transit and applied at two indexes is detected.
     [Fact]
-    public void Exactly_once_sees_a_command_at_two_indexes()
+    public void Exactly_once_detects_a_command_at_two_indexes()
     {
         ExactlyOnce checker = new();
         checker.Applied(Applied(0, 1, 1, "a", sequence: 5));
@@ -85,7 +85,7 @@ public sealed class CommandCheckerTests
 
     // Goal: a write that is acknowledged before it is committed is detected.
     [Fact]
-    public void Durability_sees_an_acknowledgement_without_a_commit()
+    public void Durability_detects_an_acknowledgement_without_a_commit()
     {
         Durability checker = new(_history);
         checker.Replied(Reply("c", new CommandReply(new LogIndex(3), default)));
@@ -94,7 +94,7 @@ public sealed class CommandCheckerTests
 
     // Goal: a later leader that lacks an acknowledged write is detected.
     [Fact]
-    public void Durability_sees_a_leader_that_lost_an_acknowledged_write()
+    public void Durability_detects_a_leader_that_lost_an_acknowledged_write()
     {
         Durability checker = new(_history);
         checker.Replied(Reply("b", new CommandReply(new LogIndex(2), default)));

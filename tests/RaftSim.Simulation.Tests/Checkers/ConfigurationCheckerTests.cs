@@ -13,7 +13,7 @@ public sealed class ConfigurationCheckerTests
 
     // Goal: a change of more than one server at a time is detected (dissertation §4.1).
     [Fact]
-    public void A_change_of_two_servers_is_seen()
+    public void A_change_of_two_servers_is_detected()
     {
         Forge a = new(0);
         _checker.Observe(a.Say(configuration: Members([0]), append: [Change(1, 1, Members([0, 1, 2]))]));
@@ -24,7 +24,7 @@ public sealed class ConfigurationCheckerTests
 
     // Goal: a configuration without a voter is detected.
     [Fact]
-    public void A_configuration_without_voters_is_seen()
+    public void A_configuration_without_voters_is_detected()
     {
         Forge a = new(0);
         _checker.Observe(a.Say(configuration: Members([0]), append: [Change(1, 1, Members([0]))]));
@@ -33,7 +33,7 @@ public sealed class ConfigurationCheckerTests
 
     // Goal: a change that starts before the previous one is committed is detected (dissertation §4.1).
     [Fact]
-    public void A_change_on_top_of_one_that_is_not_committed_is_seen()
+    public void A_change_on_top_of_one_that_is_not_committed_is_detected()
     {
         Forge a = new(0);
         LogEntry first = Change(1, 1, Members([0, 1, 2]));
@@ -44,7 +44,7 @@ public sealed class ConfigurationCheckerTests
 
     // Goal: a change by a leader that has not committed an entry of its own term is detected (Ongaro's amendment of 2015).
     [Fact]
-    public void A_change_before_a_commit_of_the_own_term_is_seen()
+    public void A_change_before_a_commit_of_the_own_term_is_detected()
     {
         Forge a = new(0);
         _checker.Observe(a.Say(term: 1, configuration: Members([0]), append: [Change(1, 1, Members([0, 1, 2]))], commit: 1));
@@ -65,7 +65,7 @@ public sealed class ConfigurationCheckerTests
     // Goal: a server must use the last configuration in its log, from the moment it is appended until it is truncated
     // (dissertation §4.1).
     [Fact]
-    public void A_configuration_that_is_not_the_last_of_the_log_is_seen()
+    public void A_configuration_that_is_not_the_last_of_the_log_is_detected()
     {
         Forge a = new(0);
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(1, 1, Members([0, 1, 2]))])));

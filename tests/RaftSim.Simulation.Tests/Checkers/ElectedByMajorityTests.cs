@@ -16,7 +16,7 @@ public sealed class ElectedByMajorityTests
     [InlineData(5, "id2", 1, false)]
     [InlineData(5, "id0", 7, false)]
     [InlineData(5, "id0", 1, true)]
-    public void A_leader_without_a_majority_is_seen(ulong term, string candidate, ulong disk, bool reject)
+    public void A_leader_without_a_majority_is_detected(ulong term, string candidate, ulong disk, bool reject)
     {
         Grant(term, candidate, disk, reject);
         string message = Caught(_checker, () => _checker.Observe(Leader(vote: "id0")));
@@ -25,7 +25,7 @@ public sealed class ElectedByMajorityTests
 
     // Goal: the leader's own vote is required like any other.
     [Fact]
-    public void A_leader_that_has_voted_for_another_is_seen()
+    public void A_leader_that_has_voted_for_another_is_detected()
     {
         Grant(5, "id0", 1, reject: false);
         Caught(_checker, () => _checker.Observe(Leader(vote: "id2")));

@@ -19,7 +19,7 @@ public sealed class ElectionsBeginTests
 
     // Goal: a voter that keeps waiting is detected one step after the step in which it had to start an election.
     [Fact]
-    public void A_voter_that_waits_for_longer_than_two_election_timeouts_is_seen()
+    public void A_voter_that_waits_for_longer_than_two_election_timeouts_is_detected()
     {
         Say(term: 3, configuration: Members([0, 1, 2]));
         Hear(RaftMessageKind.Heartbeat);
@@ -37,7 +37,7 @@ public sealed class ElectionsBeginTests
     // Goal: the waiting time starts again with a message from a leader, a request for a vote, or a change of its own
     // state. A server that campaigns or leads need not start an election.
     [Fact]
-    public void Who_hears_somebody_or_asks_is_fine()
+    public void A_server_that_hears_a_leader_or_campaigns_passes()
     {
         Say(term: 3, configuration: Members([0, 1, 2]));
         foreach (RaftMessageKind kind in Calls)
@@ -77,7 +77,7 @@ public sealed class ElectionsBeginTests
 
     // Goal: no false alarm for a paused or busy server, which has taken no step in which it could have started an election.
     [Fact]
-    public void Who_takes_no_step_is_fine()
+    public void A_server_that_takes_no_step_passes()
     {
         Say(term: 3, configuration: Members([0, 1, 2]));
         Pass(9_000);
@@ -90,7 +90,7 @@ public sealed class ElectionsBeginTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
-    public void A_vote_that_an_uncommitted_change_took_is_a_vote(ulong commit, bool isSeen)
+    public void A_voter_demoted_by_an_uncommitted_change_still_counts_as_a_voter(ulong commit, bool isSeen)
     {
         Say(term: 3, configuration: Members([0, 1, 2]), append: [Configured(1)], commit: 1);
         Say(configuration: Members([1, 2]), append: [Configured(2)], commit: commit);
@@ -110,7 +110,7 @@ public sealed class ElectionsBeginTests
     // Goal: no false alarm after two configuration changes in one step, because the one in between may have removed the
     // server's vote.
     [Fact]
-    public void What_was_before_two_changes_at_once_is_not_known()
+    public void The_configuration_before_two_simultaneous_changes_is_unknown()
     {
         Say(term: 3, configuration: Members([0, 1, 2]), append: [Configured(1)], commit: 1);
         Say(configuration: Members([1, 2]), append: [Configured(2), Configured(3)], commit: 1);

@@ -10,7 +10,7 @@ public sealed class HistorySearchTests
     // Goal: for small histories of a register with check-and-set, the search gives the same verdicts as the definition,
     // which tries all orders.
     [Fact]
-    public void Histories_of_a_register_are_judged_as_by_the_definition() =>
+    public void Register_histories_are_checked_according_to_the_definition() =>
         Compare(Register, 500, static prng => prng.Below(4) switch
         {
             0 => new RegisterOperation('w', Below(prng, 3), Result: 1),
@@ -20,7 +20,7 @@ public sealed class HistorySearchTests
 
     // Goal: the same holds for a counter, where every result shows its position.
     [Fact]
-    public void Histories_of_a_tally_are_judged_as_by_the_definition() =>
+    public void Tally_histories_are_checked_according_to_the_definition() =>
         Compare(
             new TallyModel(),
             500,
@@ -29,7 +29,7 @@ public sealed class HistorySearchTests
 
     // Goal: each object is checked separately, and an impossible operation is named by its position in the whole history.
     [Fact]
-    public void The_operation_that_fits_nowhere_is_named()
+    public void The_operation_that_fits_nowhere_is_reported()
     {
         RecordedOperation<RegisterOperation>[] history =
         [
@@ -88,7 +88,7 @@ public sealed class HistorySearchTests
     // Goal: the search gives up after the maximum number of attempts and reports that. With enough attempts, it decides
     // the same kind of history.
     [Fact]
-    public void A_search_that_would_take_for_ever_is_given_up()
+    public void A_search_that_would_take_too_long_is_abandoned()
     {
         HistoryVerdict verdict = HistorySearch.Judge(Register, Tangle(40));
         Assert.False(verdict.IsDecided);

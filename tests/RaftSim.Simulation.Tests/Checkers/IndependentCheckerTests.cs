@@ -28,7 +28,7 @@ public sealed class IndependentCheckerTests
 
     // Goal: no checker uses logic of the engines that it checks, and the list above contains no unused member.
     [Fact]
-    public void Checkers_use_no_logic_of_what_they_judge()
+    public void Checkers_do_not_use_the_logic_that_they_check()
     {
         IEnumerable<Type> checkers =
             typeof(SimWorld).Assembly.GetTypes().Where(type => type.Namespace == "RaftSim.Simulation.Checkers");
@@ -38,7 +38,7 @@ public sealed class IndependentCheckerTests
     // Goal: the rule finds calls, computed properties and methods that are passed on as delegates, even inside lambdas.
     // It ignores plain data.
     [Fact]
-    public void A_call_of_judged_logic_is_seen()
+    public void A_call_to_checked_logic_is_detected()
     {
         Type[] closures = typeof(BadChecker).GetNestedTypes(BindingFlags.NonPublic);
         Assert.Equal(

@@ -20,7 +20,7 @@ public sealed class LeasePromisesTests
 
     // Goal: a vote within that time is detected at once, for any candidate and any term, even if it causes no stale read.
     [Fact]
-    public void A_vote_within_an_election_timeout_of_the_leader_is_seen()
+    public void A_vote_within_an_election_timeout_of_the_leader_is_detected()
     {
         Follow();
         Hear(RaftMessageKind.Heartbeat);
@@ -35,7 +35,7 @@ public sealed class LeasePromisesTests
 
     // Goal: by the server's own clock, the promise ends one election timeout after the last message from the leader.
     [Fact]
-    public void A_vote_behind_an_election_timeout_is_fine()
+    public void A_vote_after_an_election_timeout_passes()
     {
         Follow();
         Hear(RaftMessageKind.Append);
@@ -45,7 +45,7 @@ public sealed class LeasePromisesTests
 
     // Goal: a server must also wait after a restart, because it may have made a promise before and forgotten it.
     [Fact]
-    public void A_vote_within_an_election_timeout_of_the_start_is_seen()
+    public void A_vote_within_an_election_timeout_of_the_start_is_detected()
     {
         Say(term: 3, vote: "", leader: "");
         Pass(10);
@@ -57,7 +57,7 @@ public sealed class LeasePromisesTests
 
     // Goal: a server's vote for itself counts as a vote.
     [Fact]
-    public void An_election_of_ones_own_within_the_promise_is_seen()
+    public void A_campaign_during_the_promise_is_detected()
     {
         Follow();
         Hear(RaftMessageKind.Heartbeat);
@@ -71,7 +71,7 @@ public sealed class LeasePromisesTests
     // Goal: the promise does not apply after the leader has requested an election or asked for votes itself, because it
     // then holds no lease.
     [Fact]
-    public void What_the_leader_wants_is_fine()
+    public void An_election_that_the_leader_requests_passes()
     {
         Follow();
         Hear(RaftMessageKind.Heartbeat);
@@ -139,7 +139,7 @@ public sealed class LeasePromisesTests
     // Goal: a message that the server refused makes no promise. Nor does one that it handled in the same step as the
     // vote, because their order is unknown.
     [Fact]
-    public void What_it_did_not_take_is_no_promise()
+    public void A_rejected_message_creates_no_promise()
     {
         Follow();
         Pass(2_000);

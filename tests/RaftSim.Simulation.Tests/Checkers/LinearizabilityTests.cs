@@ -19,7 +19,7 @@ public sealed class LinearizabilityTests
     // Goal: a query must include every command that was acknowledged before the query was sent. If its state machine
     // lacks one, that is detected, whatever index the reply claims.
     [Fact]
-    public void A_query_that_misses_an_answered_command_is_seen()
+    public void A_query_that_misses_an_answered_command_is_detected()
     {
         Answered("a", 5);
         QueryRequest query = Ask("q");
@@ -33,7 +33,7 @@ public sealed class LinearizabilityTests
 
     // Goal: a query that shows an older state than a reply from before it was sent is detected.
     [Fact]
-    public void A_query_that_goes_back_in_time_is_seen()
+    public void A_query_that_goes_back_in_time_is_detected()
     {
         Sees("first", 7, "");
         Reply(Ask("first"), 7, "");
@@ -46,7 +46,7 @@ public sealed class LinearizabilityTests
     // Goal: no false alarm if a query lacks a command that was acknowledged only after the query was sent, or if a
     // stale query shows an old state.
     [Fact]
-    public void What_is_not_promised_of_queries_is_not_required()
+    public void Queries_are_checked_only_against_their_guarantees()
     {
         QueryRequest early = Ask("early");
         Answered("a", 5);
@@ -59,7 +59,7 @@ public sealed class LinearizabilityTests
 
     // Goal: even a stale query must show a state that existed.
     [Fact]
-    public void A_stale_query_with_an_answer_out_of_nowhere_is_seen()
+    public void A_stale_query_with_an_invented_answer_is_detected()
     {
         QueryRequest stale = Ask("stale", stale: true);
         Sees("stale", 1, "yes");
@@ -69,7 +69,7 @@ public sealed class LinearizabilityTests
     // Goal: for the simulator's own state machine, the checker computes each result from the committed commands. It
     // detects a count that is equally wrong on all servers, and a query that does not show the state at its index.
     [Fact]
-    public void A_tally_that_is_not_that_of_the_log_is_seen()
+    public void A_tally_that_is_not_that_of_the_log_is_detected()
     {
         _checker.IsTally = true;
         Propose("a");
@@ -80,7 +80,7 @@ public sealed class LinearizabilityTests
     // Goal: a command must have a later index than everything that replies had shown before its request. One with an
     // earlier index is detected.
     [Fact]
-    public void A_command_in_front_of_an_earlier_answer_is_seen()
+    public void A_command_ordered_before_an_earlier_answer_is_detected()
     {
         Answered("a", 5);
         _checker.Queried(new(0, Bytes("q"), new(9), default));
@@ -92,7 +92,7 @@ public sealed class LinearizabilityTests
 
     // Goal: a refused command must never be applied, neither before nor after the refusal.
     [Fact]
-    public void A_refused_command_that_is_applied_is_seen()
+    public void A_refused_command_that_is_applied_is_detected()
     {
         ProposeRequest first = Propose("a");
         ProposeRequest second = Propose("b");
@@ -128,7 +128,7 @@ public sealed class LinearizabilityTests
 
     // Goal: a caller that gets the result of another command is detected.
     [Fact]
-    public void A_result_of_another_command_is_seen()
+    public void A_result_of_another_command_is_detected()
     {
         ProposeRequest a = Propose("a");
         ProposeRequest b = Propose("b");
@@ -143,7 +143,7 @@ public sealed class LinearizabilityTests
 
     // Goal: a command that was never requested is detected, even if it uses the number of another one.
     [Fact]
-    public void A_command_that_nobody_asked_for_is_seen()
+    public void A_command_that_no_client_sent_is_detected()
     {
         Caught(() => Apply("a", 1));
         Propose("a", First);
@@ -179,7 +179,7 @@ public sealed class LinearizabilityTests
 
     // Goal: a session is named after the log entry that opened it, and each entry opens only one session.
     [Fact]
-    public void A_session_that_was_not_opened_is_seen()
+    public void A_session_that_was_not_opened_is_detected()
     {
         SessionUse open = new(SessionVerb.Open, default, Duration.Seconds(1), default);
         byte[] command = WireCodec.EncodeCommand(new SessionCommand(open, default) { Id = default, Time = default }).ToArray();

@@ -29,7 +29,7 @@ public sealed class LivenessUnderFaultsTests
     // Goal: a majority that could make progress but does not is detected. Here messages arrive too late, which the
     // checker does not know.
     [Fact]
-    public void A_majority_that_gets_nothing_done_is_seen()
+    public void A_majority_that_makes_no_progress_is_detected()
     {
         HoldUp();
         ViolationException violation = Assert.Throws<ViolationException>(() => Watch(Duration.Seconds(60)));
@@ -42,7 +42,7 @@ public sealed class LivenessUnderFaultsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_server_that_is_left_behind_is_seen(bool isKnown)
+    public void A_server_that_is_left_behind_is_detected(bool isKnown)
     {
         int leader = _world.Leader!.Value;
         int behind = _world.Next(leader);
@@ -67,7 +67,7 @@ public sealed class LivenessUnderFaultsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_leader_that_is_deposed_without_a_cause_is_seen(bool hasCalled)
+    public void A_leader_that_is_deposed_without_a_cause_is_detected(bool hasCalled)
     {
         Watch(Duration.Seconds(10));
         int leader = _world.Leader!.Value;
@@ -94,7 +94,7 @@ public sealed class LivenessUnderFaultsTests
     [InlineData("down")]
     [InlineData("full")]
     [InlineData("restless")]
-    public void Where_nobody_has_a_majority_nothing_is_asked_for(string reason)
+    public void Without_a_majority_no_progress_is_required(string reason)
     {
         HoldUp();
         for (int server = 0; server < 3; server++)
@@ -135,7 +135,7 @@ public sealed class LivenessUnderFaultsTests
 
     // Goal: no false alarm if a server is paused while its disk is stalled, because the pause does not end the stall.
     [Fact]
-    public void Servers_that_wait_for_their_disks_are_asked_for_nothing()
+    public void Servers_that_wait_for_their_disks_need_not_make_progress()
     {
         for (int server = 0; server < 3; server++)
         {
@@ -166,7 +166,7 @@ public sealed class LivenessUnderFaultsTests
     // Goal: no false alarm if a leader commits nothing because it has no requests, or only a write that may have been
     // lost with the previous leader.
     [Fact]
-    public void A_leader_that_is_asked_for_nothing_is_alive()
+    public void An_idle_leader_is_live()
     {
         Watch(Duration.Seconds(60));
         _world.Commit(_world.Leader!.Value, "one");
@@ -175,7 +175,7 @@ public sealed class LivenessUnderFaultsTests
 
     // Goal: no false alarm if an idle leader fails. The time limit for the others starts only then.
     [Fact]
-    public void The_time_without_a_leader_begins_when_it_is_gone()
+    public void The_time_without_a_leader_starts_when_the_leader_is_lost()
     {
         Watch(Duration.Seconds(60));
         _world.Crash(_world.Leader!.Value);
@@ -185,7 +185,7 @@ public sealed class LivenessUnderFaultsTests
 
     // Goal: no false alarm if requests go to an isolated server, which cannot carry them out.
     [Fact]
-    public void What_is_asked_of_a_server_that_is_cut_off_counts_for_nothing()
+    public void Requests_to_an_isolated_server_are_ignored()
     {
         int cut = (_world.Leader!.Value + 1) % _world.ServerCount;
         _world.Isolate(cut);

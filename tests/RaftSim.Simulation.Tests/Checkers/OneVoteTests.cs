@@ -15,7 +15,7 @@ public sealed class OneVoteTests
 
     // Goal: a leader that needs the vote of a copy for its majority is detected, even if the original has refused its vote.
     [Fact]
-    public void A_leader_by_the_vote_of_a_copy_is_seen()
+    public void A_leader_by_the_vote_of_a_copy_is_detected()
     {
         Grant(voter: 1, term: 5, isCopy: true);
         string message = Caught(_checker, () => _checker.Observe(Leads(0, 5)));
@@ -33,7 +33,7 @@ public sealed class OneVoteTests
 
     // Goal: votes from an earlier term, or from before a restart of the candidate, do not count towards a majority.
     [Fact]
-    public void Votes_of_another_time_do_not_count()
+    public void Votes_of_another_term_do_not_count()
     {
         Grant(voter: 2, term: 4, isCopy: false);
         Grant(voter: 1, term: 5, isCopy: true);
@@ -47,13 +47,13 @@ public sealed class OneVoteTests
 
     // Goal: a copy that becomes leader is detected, whatever votes it has.
     [Fact]
-    public void A_copy_that_leads_is_seen() => Caught(_checker, () => _checker.Observe(Leads(3, 5)));
+    public void A_copy_that_leads_is_detected() => Caught(_checker, () => _checker.Observe(Leads(3, 5)));
 
     // Goal: a configuration with a copy as a voter is detected. A copy as a non-voter does no harm.
     [Theory]
     [InlineData(Suffrage.Voter, true)]
     [InlineData(Suffrage.NonVoter, false)]
-    public void A_copy_that_is_given_a_vote_is_seen(Suffrage suffrage, bool isWrong)
+    public void A_copy_that_is_given_a_vote_is_detected(Suffrage suffrage, bool isWrong)
     {
         Grant(voter: 1, term: 5, isCopy: true);
         Configuration all = Members([0, 1, 2]);

@@ -21,7 +21,7 @@ public sealed class OperatorAnswersTests
     // Goal: a removal that is reported as done must be committed, after everything that earlier replies have shown.
     // This holds for removals by id and by address.
     [Fact]
-    public void A_removal_that_was_not_committed_is_seen()
+    public void A_removal_that_was_not_committed_is_detected()
     {
         Configure(Members([0, 1, 2]));
         RemoveServerRequest byId = Asked(new RemoveServerRequest("id2", null));
@@ -36,7 +36,7 @@ public sealed class OperatorAnswersTests
 
     // Goal: if a transfer of leadership is reported as done, the server must lead now or have led since the request.
     [Fact]
-    public void A_move_of_leadership_that_never_was_is_seen()
+    public void A_reported_transfer_that_never_happened_is_detected()
     {
         Forge other = new(1);
         TransferLeadershipRequest early = Asked(new TransferLeadershipRequest("id1", null));

@@ -24,7 +24,7 @@ public sealed class OwedStepsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_vote_that_is_not_given_is_seen(bool hasOtherNews)
+    public void A_vote_that_is_not_given_is_detected(bool hasOtherNews)
     {
         VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
@@ -46,7 +46,7 @@ public sealed class OwedStepsTests
     // Goal: no false alarm if the vote is given. No vote is due while the server hears a leader, for a candidate with a
     // shorter log, after another vote, or if several messages arrive at once.
     [Fact]
-    public void A_vote_that_is_not_owed_is_not_missed()
+    public void A_vote_that_is_not_required_is_not_expected()
     {
         VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
@@ -83,7 +83,7 @@ public sealed class OwedStepsTests
 
     // Goal: a leader that does not commit an entry although it knows that a majority has it is detected.
     [Fact]
-    public void A_commit_that_is_owed_is_seen()
+    public void A_missing_commit_is_detected()
     {
         CommitsOwed checker = new(_ => _now);
         checker.Observe(_server.Say(term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
@@ -114,7 +114,7 @@ public sealed class OwedStepsTests
     // Goal: no false alarm if the commit is in time. Entries of earlier terms, and replies from another disk, do not
     // count towards a majority.
     [Fact]
-    public void A_commit_that_is_not_owed_is_not_missed()
+    public void A_commit_that_is_not_required_is_not_expected()
     {
         CommitsOwed checker = new(_ => _now);
         checker.Observe(_server.Say(
@@ -134,7 +134,7 @@ public sealed class OwedStepsTests
     [Theory]
     [InlineData(RaftMessageKind.Heartbeat, RaftMessageKind.HeartbeatReply)]
     [InlineData(RaftMessageKind.Append, RaftMessageKind.AppendReply)]
-    public void A_leader_without_an_answer_is_seen(RaftMessageKind asked, RaftMessageKind answer)
+    public void A_leader_without_an_answer_is_detected(RaftMessageKind asked, RaftMessageKind answer)
     {
         ServerObservation seen = _server.Say(term: 3, configuration: Members([0, 1, 2]));
         _replies.Observe(Otherwise(seen, seen.Now with { Leader = new("id1") }));
@@ -193,7 +193,7 @@ public sealed class OwedStepsTests
 
     // Goal: a forgotten caller is detected one step after the step in which the reply was due.
     [Fact]
-    public void A_forgotten_caller_is_seen()
+    public void A_forgotten_caller_is_detected()
     {
         _replies.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2])));
         _isCallerForgotten = true;
@@ -211,7 +211,7 @@ public sealed class OwedStepsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Servers_that_do_not_meet_again_are_seen(bool isCut)
+    public void Servers_that_do_not_reconnect_are_detected(bool isCut)
     {
         SimWorld world = new(seed: 651);
         int leader = world.AwaitLeader();

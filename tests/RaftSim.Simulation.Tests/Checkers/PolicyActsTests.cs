@@ -43,7 +43,7 @@ public sealed class PolicyActsTests
 
     // Goal: a vote for a server that is down and silent is detected if it costs the cluster its live quorum.
     [Fact]
-    public void A_promotion_that_loses_the_quorum_is_seen()
+    public void A_promotion_that_loses_the_quorum_is_detected()
     {
         Meet(1, 2, 3);
         Configure(Members([0, 1, 2], 3));
@@ -55,7 +55,7 @@ public sealed class PolicyActsTests
 
     // Goal: a demotion of a live server that costs the live quorum is detected. A demotion of a dead server is fine.
     [Fact]
-    public void A_demotion_that_loses_the_quorum_is_seen()
+    public void A_demotion_that_loses_the_quorum_is_detected()
     {
         Meet(1, 2, 3, 4);
         Configure(Members([0, 1, 2, 3, 4]));
@@ -68,7 +68,7 @@ public sealed class PolicyActsTests
     // Goal: no false alarm if a server was heard recently, or runs although no server hears it, because it counts as
     // live. A quorum that is already lost cannot be lost again.
     [Fact]
-    public void Servers_that_are_there_count()
+    public void Available_servers_count_towards_the_quorum()
     {
         Meet(1, 2, 3);
         Configure(Members([0, 1, 2], 3));
@@ -84,7 +84,7 @@ public sealed class PolicyActsTests
     // Goal: in an upgrade, a demotion of an old voter before the newer servers vote is detected, because the failure
     // tolerance falls below both its earlier and its final value.
     [Fact]
-    public void An_upgrade_that_demotes_too_early_is_seen()
+    public void An_upgrade_that_demotes_too_early_is_detected()
     {
         Meet(1, 2, 3, 4, 5);
         _versions[3] = _versions[4] = _versions[5] = "2.0";
@@ -140,7 +140,7 @@ public sealed class PolicyActsTests
 
     // Goal: a demotion of the only voter of a zone is detected. The second voter of a zone may be demoted.
     [Fact]
-    public void A_move_within_zones_that_costs_too_much_is_seen()
+    public void A_move_within_zones_that_costs_too_much_is_detected()
     {
         Meet(1, 2, 3);
         (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "b", "c", "c");
@@ -192,7 +192,7 @@ public sealed class PolicyActsTests
     [Theory]
     [InlineData(2, true)]
     [InlineData(3, false)]
-    public void A_vote_that_is_not_replaced_is_seen(int upgraded, bool isWrong)
+    public void A_vote_that_is_not_replaced_is_detected(int upgraded, bool isWrong)
     {
         Meet(1, 2, 3);
         Show([0, 1, 2]);
@@ -221,7 +221,7 @@ public sealed class PolicyActsTests
     // Goal: no false alarm if older servers got votes during an upgrade and have just restarted as newer ones. The leader
     // has not heard their new version yet, and as many newer servers vote as before the upgrade.
     [Fact]
-    public void Voters_of_an_upgrade_that_seems_to_go_on_are_not_counted()
+    public void Voters_of_an_upgrade_that_seems_to_continue_are_not_counted()
     {
         _tagsZones = false;
         Meet(1, 2, 3, 4, 5);
@@ -239,7 +239,7 @@ public sealed class PolicyActsTests
 
     // Goal: no false alarm if an operator gives up a voter that autopilot has removed before. It then needs no replacement.
     [Fact]
-    public void A_voter_that_was_given_up_after_its_removal_is_not_counted()
+    public void A_voter_that_was_abandoned_after_its_removal_is_not_counted()
     {
         _tagsZones = false;
         Meet(1, 2, 3, 4);
@@ -262,7 +262,7 @@ public sealed class PolicyActsTests
     [InlineData("b", true, true)]
     [InlineData("c", true, false)]
     [InlineData("b", false, false)]
-    public void A_zone_that_loses_its_voter_is_seen(string zone, bool hasZones, bool isWrong)
+    public void A_zone_that_loses_its_voter_is_detected(string zone, bool hasZones, bool isWrong)
     {
         Meet(1, 2, 3);
         (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", zone, "c", "c");

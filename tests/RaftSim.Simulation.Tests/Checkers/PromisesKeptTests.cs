@@ -18,7 +18,7 @@ public sealed class PromisesKeptTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_second_vote_in_a_term_is_seen(bool crashes)
+    public void A_second_vote_in_a_term_is_detected(bool crashes)
     {
         _checker.Observe(_server.Say(term: 3));
         Send(RaftMessageKind.VoteReply, 4, "id1");
@@ -38,7 +38,7 @@ public sealed class PromisesKeptTests
 
     // Goal: a request for votes counts as a vote for the candidate itself.
     [Fact]
-    public void A_vote_of_a_candidate_for_somebody_else_is_seen()
+    public void A_vote_of_a_candidate_for_another_server_is_detected()
     {
         Send(RaftMessageKind.Vote, 4, "id1");
         Caught(_checker, () => Send(RaftMessageKind.VoteReply, 4, "id1"));
@@ -50,7 +50,7 @@ public sealed class PromisesKeptTests
     [InlineData(5, "id1", 9, "a vote for id1, but had announced its vote for id2")]
     [InlineData(4, "", 9, "starts in term 4, but had sent messages in term 5")]
     [InlineData(5, "id2", 8, "a log up to 8, but had acknowledged everything up to 9")]
-    public void What_is_gone_after_a_crash_is_seen(ulong term, string vote, ulong last, string expected)
+    public void State_lost_in_a_crash_is_detected(ulong term, string vote, ulong last, string expected)
     {
         _checker.Observe(_server.Say(term: 3));
         Send(RaftMessageKind.VoteReply, 5, "id2");
@@ -67,7 +67,7 @@ public sealed class PromisesKeptTests
     // Goal: no false alarm for messages that make no promise: rejections, pre-votes, votes in a later term, and
     // messages from another disk.
     [Fact]
-    public void What_nobody_promised_is_no_offence()
+    public void Losing_unacknowledged_state_is_no_violation()
     {
         _checker.Observe(_server.Say(term: 3));
         Send(RaftMessageKind.PreVoteReply, 9, "id1");

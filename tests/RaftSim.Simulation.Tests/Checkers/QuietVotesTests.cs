@@ -13,7 +13,7 @@ public sealed class QuietVotesTests
 
     // Goal: with zones enabled, a zone without a voter or with two voters is detected.
     [Fact]
-    public void A_zone_without_a_voter_or_with_two_is_seen()
+    public void A_zone_without_a_voter_or_with_two_is_detected()
     {
         TrueServer[] servers = [Of(0, "a"), Of(1, "b"), Of(2, "a"), Of(3, "b")];
         Assert.Empty(OneVoterPerZone.WhyNot(View(servers, Zones, [0, 1])));
@@ -36,7 +36,7 @@ public sealed class QuietVotesTests
 
     // Goal: a read replica that votes is detected.
     [Fact]
-    public void A_replica_that_votes_is_seen()
+    public void A_replica_that_votes_is_detected()
     {
         TrueServer[] servers = [Of(0), Of(1), Of(2, isReplica: true)];
         Assert.Empty(OneVoterPerZone.WhyNot(View(servers, AutopilotConfig.Default, [0, 1])));
@@ -46,7 +46,7 @@ public sealed class QuietVotesTests
 
     // Goal: an upgrade that stops halfway although there are enough newer servers is detected, unless upgrades are disabled.
     [Fact]
-    public void An_upgrade_that_does_not_end_is_seen()
+    public void An_upgrade_that_does_not_end_is_detected()
     {
         TrueServer[] servers = [Of(0), Of(1), Of(2, version: "2.0"), Of(3, version: "2.0")];
         Assert.Empty(UpgradeEnds.WhyNot(View(servers, AutopilotConfig.Default, [2, 3])));
@@ -88,7 +88,7 @@ public sealed class QuietVotesTests
 
     // Goal: a server's custom version overrides its build version if the settings allow it.
     [Fact]
-    public void A_server_goes_by_its_own_version()
+    public void A_server_is_judged_by_its_custom_version()
     {
         TrueServer[] servers = [Of(0, custom: "1.0"), Of(1, version: "0.5", custom: "1.1")];
         AutopilotConfig custom = AutopilotConfig.Default with { EnableCustomUpgrades = true };
@@ -99,7 +99,7 @@ public sealed class QuietVotesTests
 
     // Goal: the final state of an upgrade that the leader reports must match the versions that the servers run.
     [Fact]
-    public void An_upgrade_that_the_leader_tells_wrong_is_seen()
+    public void An_upgrade_that_the_leader_reports_incorrectly_is_detected()
     {
         TrueServer[] servers = [Of(0), Of(1), Of(2, version: "1.10"), Of(3, version: "1.10.0")];
         QuietView done = View(servers, AutopilotConfig.Default, [2, 3]);

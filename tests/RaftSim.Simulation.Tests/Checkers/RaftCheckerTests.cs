@@ -10,7 +10,7 @@ public sealed class RaftCheckerTests
     // Goal: two leaders in one term are detected, even if the first one has long stepped down (dissertation §3.2,
     // Election Safety).
     [Fact]
-    public void Election_safety_sees_two_leaders_of_one_term()
+    public void Election_safety_detects_two_leaders_of_one_term()
     {
         ElectionSafety checker = new();
         Forge a = new(0);
@@ -28,7 +28,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a server that forgets its term in a restart and leads the same term again counts as a second leader.
     [Fact]
-    public void Election_safety_sees_a_server_that_leads_a_term_twice()
+    public void Election_safety_detects_a_server_that_leads_a_term_twice()
     {
         ElectionSafety checker = new();
         Forge a = new(0);
@@ -39,7 +39,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a term that decreases while a server runs is detected.
     [Fact]
-    public void Election_safety_sees_a_term_that_falls()
+    public void Election_safety_detects_a_decreasing_term()
     {
         ElectionSafety checker = new();
         Forge a = new(0);
@@ -49,7 +49,7 @@ public sealed class RaftCheckerTests
 
     // Goal: logs that agree on an entry but not on an earlier one are detected (dissertation §3.5, Log Matching).
     [Fact]
-    public void Log_matching_sees_logs_that_agree_on_an_entry_but_not_before_it()
+    public void Log_matching_detects_logs_that_agree_on_an_entry_but_not_before_it()
     {
         LogMatching checker = new();
         Forge a = new(0);
@@ -73,7 +73,7 @@ public sealed class RaftCheckerTests
 
     // Goal: terms that decrease along a log are detected.
     [Fact]
-    public void Log_matching_sees_terms_that_fall_along_a_log()
+    public void Log_matching_detects_decreasing_terms_in_a_log()
     {
         LogMatching checker = new();
         Forge a = new(0);
@@ -82,7 +82,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a leader of a later term that lacks a committed entry is detected (dissertation §3.6.3, Leader Completeness).
     [Fact]
-    public void Leader_completeness_sees_a_later_leader_without_a_committed_entry()
+    public void Leader_completeness_detects_a_later_leader_without_a_committed_entry()
     {
         CommitHistory history = new();
         LeaderCompleteness checker = new(history);
@@ -97,7 +97,7 @@ public sealed class RaftCheckerTests
 
     // Goal: the same holds if the entry is committed after the later leader was elected.
     [Fact]
-    public void Leader_completeness_sees_a_commit_behind_the_back_of_a_later_leader()
+    public void Leader_completeness_detects_a_commit_that_a_later_leader_lacks()
     {
         CommitHistory history = new();
         LeaderCompleteness checker = new(history);
@@ -112,7 +112,7 @@ public sealed class RaftCheckerTests
 
     // Goal: no false alarm if a leader of an earlier term is elected late and lacks the entries of later terms.
     [Fact]
-    public void Leader_completeness_lets_a_late_leader_of_an_earlier_term_be()
+    public void Leader_completeness_allows_a_late_leader_of_an_earlier_term()
     {
         CommitHistory history = new();
         LeaderCompleteness checker = new(history);
@@ -125,7 +125,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a leader that rewrites its own log is detected (dissertation §3.2, Leader Append-Only).
     [Fact]
-    public void Leader_append_only_sees_a_leader_that_rewrites_its_log()
+    public void Leader_append_only_detects_a_leader_that_rewrites_its_log()
     {
         LeaderAppendOnly checker = new();
         Forge a = new(0);
@@ -136,7 +136,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a server that commits a different entry at the same index is detected (dissertation §3.6).
     [Fact]
-    public void Committed_never_changes_sees_two_commits_of_one_index()
+    public void Committed_never_changes_detects_two_commits_of_one_index()
     {
         CommitHistory checker = new();
         Forge a = new(0);
@@ -148,7 +148,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a commit index that decreases or exceeds the log is detected, and so is a change to a committed entry.
     [Fact]
-    public void Committed_never_changes_sees_commits_that_go_back_or_beyond_the_log()
+    public void Committed_never_changes_detects_commits_that_go_back_or_beyond_the_log()
     {
         CommitHistory checker = new();
         Forge a = new(0);
@@ -162,7 +162,7 @@ public sealed class RaftCheckerTests
 
     // Goal: a leader that commits an entry before it is durable on a majority is detected (dissertation §3.6.2).
     [Fact]
-    public void Committed_on_quorum_sees_a_commit_that_a_majority_does_not_hold()
+    public void Committed_on_quorum_detects_a_commit_that_a_majority_does_not_hold()
     {
         CommittedOnQuorum checker = new();
         Configuration three = Members([0, 1, 2]);

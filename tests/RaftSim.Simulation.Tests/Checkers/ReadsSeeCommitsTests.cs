@@ -23,7 +23,7 @@ public sealed class ReadsSeeCommitsTests
     // Goal: a reply that lacks an entry committed before the request is detected, even if that entry was never reported
     // to a caller.
     [Fact]
-    public void An_answer_from_before_what_was_committed_is_seen()
+    public void An_answer_older_than_the_commit_index_is_detected()
     {
         QueryRequest query = Ask("q");
         string message = Caught(_reads, () => Answer(query, 2));
@@ -33,7 +33,7 @@ public sealed class ReadsSeeCommitsTests
 
     // Goal: no false alarm for stale queries, which promise nothing.
     [Fact]
-    public void What_is_not_promised_is_not_required()
+    public void Reads_are_checked_only_against_their_guarantees()
     {
         QueryRequest stale = new(Encoding.UTF8.GetBytes("stale"), Stale: true);
         _reads.Requested(0, stale);
@@ -42,7 +42,7 @@ public sealed class ReadsSeeCommitsTests
 
     // Goal: each query is checked by the time of its own request, even if another query has the same bytes.
     [Fact]
-    public void Queries_with_the_same_bytes_are_told_apart()
+    public void Queries_with_the_same_bytes_are_distinguished()
     {
         QueryRequest early = Ask("same");
         _history.Observe(new Forge(1).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1), Entry(4, 1)], commit: 4));

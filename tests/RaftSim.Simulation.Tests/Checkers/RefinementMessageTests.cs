@@ -14,7 +14,7 @@ public sealed class RefinementMessageTests
     [InlineData(RaftMessageKind.HeartbeatReply, 2)]
     [InlineData(RaftMessageKind.PreVote, 3)]
     [InlineData(RaftMessageKind.PreVoteReply, 3)]
-    public void A_message_of_another_term_is_seen(RaftMessageKind kind, ulong term)
+    public void A_message_of_another_term_is_detected(RaftMessageKind kind, ulong term)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: 2, logTerm: 3);
@@ -25,7 +25,7 @@ public sealed class RefinementMessageTests
     [Theory]
     [InlineData(3, 3)]
     [InlineData(2, 4)]
-    public void A_candidate_that_tells_of_another_log_is_seen(ulong index, ulong logTerm)
+    public void A_candidate_that_misreports_its_log_is_detected(ulong index, ulong logTerm)
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Objects("asks for votes in term 4", () => scene.Send(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm));
@@ -33,7 +33,7 @@ public sealed class RefinementMessageTests
 
     // Goal: the same holds for pre-votes (§9.6). A violation is detected when the next step begins.
     [Fact]
-    public void A_pre_candidate_that_tells_of_another_log_is_seen()
+    public void A_pre_candidate_that_misreports_its_log_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Send(RaftMessageKind.PreVote, 4, index: 3, logTerm: 3);
@@ -46,7 +46,7 @@ public sealed class RefinementMessageTests
     // Goal: a request for pre-votes may have to wait until the term is durable. It reports the log from the time when
     // it was created, even if it was created again for a newer term and the log has changed since (seed 90074628).
     [Fact]
-    public void A_pre_vote_that_waited_for_the_disk_tells_of_the_log_that_was()
+    public void A_pre_vote_that_waited_for_the_disk_may_report_the_earlier_log()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Say(role: RaftRole.PreCandidate);
@@ -62,7 +62,7 @@ public sealed class RefinementMessageTests
 
     // Goal: a candidate marks its election as a transfer if, and only if, the leader has requested it (§4.2.3).
     [Fact]
-    public void A_transfer_that_nobody_has_asked_for_is_seen()
+    public void An_unrequested_transfer_is_detected()
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Objects("but the leader had not asked it",
@@ -76,7 +76,7 @@ public sealed class RefinementMessageTests
 
     // Goal: a server may only send a vote that it gave in an earlier step, so that the vote can be durable (§3.4, figure 3.1).
     [Fact]
-    public void A_vote_that_was_not_given_before_is_seen()
+    public void A_vote_that_was_not_given_before_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 3, index: 2, logTerm: 3);
@@ -87,7 +87,7 @@ public sealed class RefinementMessageTests
     [Theory]
     [InlineData(5, 4)]
     [InlineData(4, 3)]
-    public void An_acknowledgement_of_too_much_is_seen(ulong index, ulong durable)
+    public void An_acknowledgement_of_too_much_is_detected(ulong index, ulong durable)
     {
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, entries: [Entry(4, 3)]);
@@ -99,7 +99,7 @@ public sealed class RefinementMessageTests
     // Goal: a follower must not acknowledge entries after the end of an Append, because they may differ from the
     // leader's (figure 3.1).
     [Fact]
-    public void An_acknowledgement_of_what_lies_behind_an_append_is_seen()
+    public void An_acknowledgement_beyond_the_end_of_an_append_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 1, logTerm: 1, entries: [Entry(2, 2)]);
@@ -113,7 +113,7 @@ public sealed class RefinementMessageTests
     [InlineData(RaftMessageKind.Heartbeat)]
     [InlineData(RaftMessageKind.Snapshot)]
     [InlineData(RaftMessageKind.TimeoutNow)]
-    public void A_leader_s_message_of_another_is_seen(RaftMessageKind kind)
+    public void A_leader_message_from_a_non_leader_is_detected(RaftMessageKind kind)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Objects("which it does not lead", () => scene.Send(kind, 3));
@@ -127,7 +127,7 @@ public sealed class RefinementMessageTests
     [InlineData(1, 3, 3)]
     [InlineData(1, 1, 2)]
     [InlineData(2, 3, 3)]
-    public void An_append_of_something_else_is_seen(ulong previous, ulong previousTerm, ulong term)
+    public void An_append_of_different_entries_is_detected(ulong previous, ulong previousTerm, ulong term)
     {
         RefinementScene scene = Leader(1, 3);
         LogEntry[] entries = [Entry(previous + 1, term)];
@@ -137,7 +137,7 @@ public sealed class RefinementMessageTests
 
     // Goal: if a leader appends and sends entries in the same step, they are compared with its log after that step.
     [Fact]
-    public void An_append_of_what_was_never_appended_is_seen()
+    public void An_append_of_entries_that_are_not_in_the_log_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
         scene.Send(RaftMessageKind.Append, 4, index: 3, logTerm: 4, entries: [Entry(4, 4)]);
@@ -150,7 +150,7 @@ public sealed class RefinementMessageTests
     [Theory]
     [InlineData(RaftMessageKind.Append)]
     [InlineData(RaftMessageKind.Snapshot)]
-    public void A_commit_that_the_leader_does_not_know_is_seen(RaftMessageKind kind)
+    public void A_commit_that_the_leader_does_not_know_is_detected(RaftMessageKind kind)
     {
         RefinementScene scene = Leader(1, 3);
         scene.Send(kind, 4, index: 2, logTerm: 3, commit: 2);
@@ -159,7 +159,7 @@ public sealed class RefinementMessageTests
 
     // Goal: a heartbeat must not report a commit index beyond the entries that its receiver has acknowledged in this term.
     [Fact]
-    public void A_heartbeat_that_tells_too_much_is_seen()
+    public void A_heartbeat_with_too_high_a_commit_index_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
         scene.Hear(RaftMessageKind.AppendReply, 4, from: 1, index: 3);
@@ -173,7 +173,7 @@ public sealed class RefinementMessageTests
     // Goal: a leader that remains in office may only call a server with its whole log to campaign (§3.10). One that
     // steps down may call the best available server.
     [Fact]
-    public void A_call_for_a_server_that_lacks_entries_is_seen()
+    public void TimeoutNow_to_a_server_that_lacks_entries_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
         scene.Hear(RaftMessageKind.AppendReply, 4, index: 2);
@@ -195,7 +195,7 @@ public sealed class RefinementMessageTests
 
     // Goal: no false alarm if more messages arrive than the checker can remember.
     [Fact]
-    public void More_than_there_is_room_for_is_not_objected_to()
+    public void Messages_beyond_the_capacity_of_the_model_are_no_violation()
     {
         RefinementScene scene = Follower(0, 1, 3);
         for (ulong term = 10; term < 40; term++)

@@ -13,7 +13,7 @@ public sealed class RefinementTests
 {
     // Goal: a new term must come from a message or an election (dissertation §3.3).
     [Fact]
-    public void A_term_that_nobody_has_sent_is_seen()
+    public void A_term_that_no_server_has_sent_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 5);
@@ -24,7 +24,7 @@ public sealed class RefinementTests
 
     // Goal: a server must not adopt the term of a pre-vote, which may never begin (§9.6).
     [Fact]
-    public void A_term_of_a_pre_vote_is_seen()
+    public void A_term_of_a_pre_vote_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.PreVote, 4, index: 2, logTerm: 3);
@@ -35,7 +35,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(false, 4)]
     [InlineData(true, 5)]
-    public void A_candidate_that_nobody_wants_is_seen(bool asks, ulong promised)
+    public void A_candidate_without_pre_votes_is_detected(bool asks, ulong promised)
     {
         RefinementScene scene = Follower(0, 1, 3);
         if (asks)
@@ -51,7 +51,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(3, 2)]
     [InlineData(2, 1)]
-    public void A_candidate_that_somebody_else_has_called_is_seen(ulong term, int from)
+    public void A_candidate_that_a_non_leader_asked_to_campaign_is_detected(ulong term, int from)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
@@ -63,7 +63,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_candidate_without_a_vote_is_seen(bool isCalled)
+    public void A_candidate_without_a_vote_is_detected(bool isCalled)
     {
         RefinementScene scene = new();
         scene.Say(term: 3, configuration: Members([1, 2], 0), append: [Entry(1, 1)], commit: 1, leader: "id1");
@@ -76,7 +76,7 @@ public sealed class RefinementTests
 
     // Goal: a server may only vote for a candidate that has asked for its vote in that term, and only once (§3.4).
     [Fact]
-    public void A_vote_that_nobody_has_asked_for_is_seen()
+    public void An_unrequested_vote_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, from: 1, index: 2, logTerm: 3);
@@ -89,7 +89,7 @@ public sealed class RefinementTests
     [InlineData("id2")]
     [InlineData("")]
     [InlineData("id0")]
-    public void A_vote_that_changes_is_seen(string vote)
+    public void A_vote_that_changes_is_detected(string vote)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, from: 1, index: 2, logTerm: 3);
@@ -102,7 +102,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(9, 2)]
     [InlineData(1, 3)]
-    public void A_vote_for_an_older_log_is_seen(ulong index, ulong logTerm)
+    public void A_vote_for_an_older_log_is_detected(ulong index, ulong logTerm)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm);
@@ -113,7 +113,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(RaftRole.Leader)]
     [InlineData(RaftRole.Candidate)]
-    public void A_role_that_was_left_out_is_seen(RaftRole role)
+    public void A_skipped_role_is_detected(RaftRole role)
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Objects("but was Follower in term 3", () => scene.Say(role: role));
@@ -122,7 +122,7 @@ public sealed class RefinementTests
     // Goal: a candidate may only give up for a newer term or for the leader of its own term, and a leader must not ask
     // for pre-votes.
     [Fact]
-    public void A_candidate_that_follows_nobody_is_seen()
+    public void A_candidate_that_steps_down_without_a_leader_is_detected()
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
@@ -133,7 +133,7 @@ public sealed class RefinementTests
 
     // Goal: a server may only follow a leader from which it has received a message (§3.5).
     [Fact]
-    public void A_leader_that_has_not_spoken_is_seen()
+    public void Following_a_leader_that_sent_no_message_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3, from: 1);
@@ -145,7 +145,7 @@ public sealed class RefinementTests
     [InlineData(3, 3, "other")]
     [InlineData(3, 2, "")]
     [InlineData(4, 3, "")]
-    public void An_entry_that_no_leader_has_sent_is_seen(ulong index, ulong term, string text)
+    public void An_entry_that_no_leader_has_sent_is_detected(ulong index, ulong term, string text)
     {
         RefinementScene scene = Follower(0, 1, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 2, logTerm: 2, entries: [Entry(3, 3)]);
@@ -156,7 +156,7 @@ public sealed class RefinementTests
     // Goal: a follower may only remove entries if a leader has sent different ones for their indexes, and not because
     // an Append ends before them (§3.5).
     [Fact]
-    public void A_log_that_is_cut_without_a_conflict_is_seen()
+    public void A_log_that_is_cut_without_a_conflict_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 0, entries: [Entry(1, 1), Entry(2, 2)]);
@@ -165,7 +165,7 @@ public sealed class RefinementTests
 
     // Goal: a leader may only append entries of its own term, starting with a no-op (§3.5, §6.4).
     [Fact]
-    public void A_leader_that_appends_something_else_is_seen()
+    public void A_leader_that_appends_something_else_is_detected()
     {
         RefinementScene first = Candidate(1, 3);
         first.Objects("kind Command", () => first.Say(role: RaftRole.Leader, append: [Entry(3, 4)]));
@@ -175,7 +175,7 @@ public sealed class RefinementTests
 
     // Goal: the log must not change while a server is a candidate, nor when it becomes leader.
     [Fact]
-    public void A_candidate_whose_log_changes_is_seen()
+    public void A_change_to_the_log_of_a_candidate_is_detected()
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Objects("dropped its log from index 2 on", () => scene.Say(role: RaftRole.Leader, truncateFrom: 2));
@@ -183,7 +183,7 @@ public sealed class RefinementTests
 
     // Goal: a leader must not change the configuration before it has committed an entry of its own term (§4.1 as amended).
     [Fact]
-    public void A_change_before_the_first_commit_of_the_term_is_seen()
+    public void A_change_before_the_first_commit_of_the_term_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
         LogEntry change = First(4, 4) with { Kind = EntryKind.Configuration };
@@ -198,7 +198,7 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(3, 3, 5)]
     [InlineData(9, 4, 5)]
-    public void A_follower_that_commits_too_much_is_seen(ulong told, ulong allowed, ulong commit)
+    public void A_follower_that_commits_too_much_is_detected(ulong told, ulong allowed, ulong commit)
     {
         RefinementScene scene = Follower(0, 1, 2, 2, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, commit: told, entries: [Entry(4, 2)]);
@@ -207,7 +207,7 @@ public sealed class RefinementTests
 
     // Goal: a heartbeat must not commit entries that the follower has not acknowledged to this leader.
     [Fact]
-    public void A_follower_that_commits_by_a_heartbeat_what_may_differ_is_seen()
+    public void A_follower_that_commits_unmatched_entries_on_a_heartbeat_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 2, logTerm: 2);
@@ -217,7 +217,7 @@ public sealed class RefinementTests
 
     // Goal: a leader may only commit through an entry of its own term (§3.6.2).
     [Fact]
-    public void A_leader_that_commits_by_an_older_entry_is_seen()
+    public void A_leader_that_commits_by_an_older_entry_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
         scene.Objects("treats index 2 of term 3 as committed", () => scene.Say(commit: 2));
@@ -225,7 +225,7 @@ public sealed class RefinementTests
 
     // Goal: a snapshot may replace a log only if a leader has sent it (§5.2).
     [Fact]
-    public void A_snapshot_that_nobody_has_offered_is_seen()
+    public void A_snapshot_that_no_leader_offered_is_detected()
     {
         RefinementScene scene = Follower(1, 1, 2);
         scene.Hear(RaftMessageKind.Snapshot, 3, index: 4, logTerm: 3);
@@ -236,7 +236,7 @@ public sealed class RefinementTests
 
     // Goal: a server must restart with a term that it can have had, and must not change its vote (§3.4).
     [Fact]
-    public void A_server_that_comes_back_as_another_is_seen()
+    public void A_server_that_restarts_with_different_state_is_detected()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: 2, logTerm: 3);
@@ -250,7 +250,7 @@ public sealed class RefinementTests
     // Goal: no false alarm if a server handles a message that arrived during its start in the same step in which it has
     // started (seed 30002355).
     [Fact]
-    public void What_arrives_while_a_server_starts_is_taken()
+    public void Messages_that_arrive_during_startup_are_accepted()
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Restart();
@@ -264,7 +264,7 @@ public sealed class RefinementTests
     // Goal: no false alarm if a server acknowledges entries in the step in which it starts, and crashes again. The leader knows
     // the acknowledgement, so its heartbeats commit them.
     [Fact]
-    public void What_a_server_acknowledges_while_it_starts_is_remembered()
+    public void Acknowledgements_during_startup_are_remembered()
     {
         RefinementScene scene = Follower(0, 3, 3);
         scene.Restart();
@@ -282,7 +282,7 @@ public sealed class RefinementTests
     [InlineData(2, false)]
     [InlineData(3, false)]
     [InlineData(4, true)]
-    public void What_is_committed_in_the_step_in_which_the_end_is_cut_is_fine(ulong commit, bool isTooFar)
+    public void A_commit_in_the_same_step_as_a_truncation_passes(ulong commit, bool isTooFar)
     {
         RefinementScene scene = Follower(1, 1, 3);
         scene.Hear(RaftMessageKind.Append, 4, index: 2, logTerm: 3, commit: 3, entries: [Entry(3, 3), First(4, 4), Entry(5, 4)]);
@@ -305,7 +305,7 @@ public sealed class RefinementTests
     [InlineData(2, false)]
     [InlineData(3, false)]
     [InlineData(4, true)]
-    public void What_is_committed_in_the_step_in_which_all_that_was_sent_is_cut_is_fine(ulong commit, bool isTooFar)
+    public void A_commit_in_the_step_that_truncates_all_sent_entries_passes(ulong commit, bool isTooFar)
     {
         RefinementScene scene = Follower(1, 1, 2, 2, 3);
         scene.Hear(RaftMessageKind.Append, 4, index: 4, logTerm: 3, commit: 4, entries: [First(5, 4)]);
@@ -324,7 +324,7 @@ public sealed class RefinementTests
     // Goal: no false alarm if more messages arrive at once than the checker can remember, because one of them may have
     // confirmed that the logs match (seed 50008208).
     [Fact]
-    public void What_had_no_room_may_have_told_how_far_the_logs_match()
+    public void A_message_that_the_model_dropped_may_have_advanced_the_match_index()
     {
         RefinementScene scene = Follower(0, 1, 3);
         for (int i = 0; i < 300; i++)
@@ -343,7 +343,7 @@ public sealed class RefinementTests
     // Goal: no false alarm for a valid life: the server follows a leader, diverges, is truncated, installs a snapshot,
     // restarts, is called to campaign, and leads.
     [Fact]
-    public void A_life_by_the_rules_is_fine()
+    public void A_correct_history_passes()
     {
         RefinementScene scene = Follower(1, 1, 2, 2);
         scene.Hear(RaftMessageKind.Vote, 4, from: 2, index: 2, logTerm: 3);

@@ -5,7 +5,7 @@ public sealed class RewordingTests
 {
     // Goal: if every event and error has a different text, a run still reaches the same states and the same verdict.
     [Fact]
-    public void Rewording_every_message_changes_nothing_that_is_seen()
+    public void Rewording_every_message_changes_no_result()
     {
         StatesReached reached = default;
         foreach (ulong seed in (ulong[])[1, 28])

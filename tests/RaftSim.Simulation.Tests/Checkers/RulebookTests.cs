@@ -35,7 +35,7 @@ public sealed class RulebookTests
     [InlineData("1.2.3.4", "0.1.0")]
     [InlineData("1.2-beta", "0.1.0")]
     [InlineData("", "0.1.0")]
-    public void A_version_of_ones_own_counts_where_it_is_one(string tag, string version)
+    public void A_custom_version_is_used_if_it_is_valid(string tag, string version)
     {
         IReadOnlyDictionary<string, string> tags = Forge.TagsOf(ServerTraits.VersionTag, tag);
         Assert.Equal(version, Rulebook.VersionOf("0.1.0", tags, _custom));

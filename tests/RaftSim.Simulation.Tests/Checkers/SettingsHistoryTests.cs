@@ -23,7 +23,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: if two writers use the same check-and-set index, only one succeeds, and both get the correct reply.
     [Fact]
-    public void A_second_success_from_one_index_is_seen()
+    public void A_second_success_from_one_index_is_detected()
     {
         SetAutopilotConfigRequest first = Set(1, cas: 1);
         SetAutopilotConfigRequest second = Set(2, cas: 1);
@@ -38,7 +38,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: a write that is reported as done or as failed before it is in the log is detected.
     [Fact]
-    public void An_answer_without_a_write_is_seen()
+    public void An_answer_without_a_write_is_detected()
     {
         Caught(() => Answer(Set(1), new SetAutopilotConfigReply(true)));
         Caught(() => Answer(Set(1, cas: 7), new SetAutopilotConfigReply(false)));
@@ -46,7 +46,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: equal writes are distinguished by the time of their requests. A later request must have a later index.
     [Fact]
-    public void A_later_write_does_not_pass_for_an_earlier_one()
+    public void A_later_write_is_not_mistaken_for_an_earlier_one()
     {
         SetAutopilotConfigRequest lost = Set(1);
         Answer(lost, new ErrorReply(ServerErrorKind.OutcomeUnknown, "?"));
@@ -57,7 +57,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: a refused write in the log is detected, and so is a write that was never requested.
     [Fact]
-    public void A_refused_write_in_the_log_is_seen()
+    public void A_refused_write_in_the_log_is_detected()
     {
         SetAutopilotConfigRequest refused = Set(1);
         Answer(refused, new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
@@ -67,7 +67,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: a read must show the settings that were written at its index, and none that an already shown change has replaced.
     [Fact]
-    public void A_read_of_old_settings_is_seen()
+    public void A_read_of_old_settings_is_detected()
     {
         GetAutopilotConfigRequest early = Get();
         SetAutopilotConfigRequest write = Set(1);
@@ -84,7 +84,7 @@ public sealed class SettingsHistoryTests
 
     // Goal: a read must show a Raft configuration that was in a log, and none that an already shown change has replaced.
     [Fact]
-    public void A_read_of_an_old_configuration_is_seen()
+    public void A_read_of_an_old_configuration_is_detected()
     {
         Configure(Members([0, 1]));
         Configure(Members([0, 1, 2]));

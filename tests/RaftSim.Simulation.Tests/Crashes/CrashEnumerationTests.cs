@@ -26,7 +26,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
     // Goal: an enumeration can find a failure. If syncs lie, it reaches a point at which acknowledged data is lost, and
     // reports the broken promise and the point. That point alone fails in the same way, and without the lies it passes.
     [Fact]
-    public void Syncs_that_lie_are_found_and_the_point_is_told()
+    public void Lying_syncs_are_found_and_the_crash_point_is_reported()
     {
         Scenario scenario = LogScenarios.All.Single(one => one.Name == "commands one after the other");
         CrashEnumeration enumeration = scenario.Enumerate(spoil: world =>
@@ -46,7 +46,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
 
     // Goal: an exception from the script counts as a failure of its crash point, like a broken promise.
     [Fact]
-    public void What_the_script_throws_is_a_failure_of_its_point()
+    public void An_exception_in_the_script_fails_its_crash_point()
     {
         CrashEnumeration enumeration = new(
             () => new SimWorld(seed: 1, servers: 1),

@@ -22,7 +22,7 @@ public sealed class OwnMachineTests
     [InlineData(Mistake.CountsQueries, "same-answers", "earlier queries")]
     [InlineData(Mistake.Throws, "no-exceptions", "keys end at k6")]
     [InlineData(Mistake.AnswersNothing, "workload", "ask another one")]
-    public void A_mistake_is_found_and_its_cause_is_named(Mistake mistake, string checker, string words)
+    public void A_mistake_is_found_and_its_cause_is_reported(Mistake mistake, string checker, string words)
     {
         Violation violation = Assert.IsType<Violation>(WorldOf(mistake).Run(Span).Violation);
         Assert.Equal(checker, violation.Checker);

@@ -59,7 +59,7 @@ public sealed class ClusterScenarioTests
 
     // Goal: settings apply from the start and to every later line, in all spellings of their names.
     [Fact]
-    public void Settings_decide_whether_the_dead_are_removed()
+    public void Settings_decide_whether_dead_servers_are_removed()
     {
         const string Lines = "servers 5\nsettled\nfor 60s\nat 2s stop s4\n";
         SimScenario.Parse(Lines + "expect removed s4").Run().RequireSuccess();
@@ -80,7 +80,7 @@ public sealed class ClusterScenarioTests
     [InlineData("expect version 9.0.0", " votes and runs 0.1.0")]
     [InlineData("expect servers 4", "expect servers 4: but there are 3")]
     [InlineData("expect unhealthy\nat 1s expect unhealthy", "expect unhealthy: but every server is healthy")]
-    public void What_was_expected_of_the_cluster_and_is_not_so_is_told(string lines, string why)
+    public void An_unmet_expectation_about_the_cluster_is_reported(string lines, string why)
     {
         const string World = "settled\nautopilot CleanupDeadServers=false\nfor 20s\nat 2s stop s2\n";
         Violation violation = Assert.IsType<Violation>(SimScenario.Parse(World + lines).Run().Violation);

@@ -49,7 +49,7 @@ public sealed class ScenarioTextTests
 
     // Goal: a line with any one of its letters missing, doubled or changed is read or refused, never worse.
     [Fact]
-    public void Every_slip_in_a_line_is_read_or_refused()
+    public void Every_typo_in_a_line_is_parsed_or_refused()
     {
         const string Text = "zones 2\nautopilot MinQuorum=3\nat 10s upgrade any 2 1.9.0 3s\nnever tolerance below 1 for 5s";
         for (int i = 0; i < Text.Length; i++)

@@ -147,7 +147,7 @@ public sealed class SimScenarioTests
     [InlineData("at 1s crash s1\nat 2s propose s1 text", "s1 is down and cannot receive requests")]
     [InlineData("at 1s cut-link s0 s0", "s0 has no link to itself")]
     [InlineData("at 1s partition s0 | s1", "a partition must name all 3 servers, or only one side")]
-    public void What_was_expected_and_is_not_so_fails_the_run(string lines, string why)
+    public void An_unmet_expectation_fails_the_run(string lines, string why)
     {
         Violation violation = Assert.IsType<Violation>(SimScenario.Parse(lines).Run().Violation);
         Assert.Equal("scenario", violation.Checker);
@@ -220,7 +220,7 @@ public sealed class SimScenarioTests
     [InlineData("expect healthy within", 16, "within must be followed by a time, such as 30s")]
     [InlineData("never healthy for", 15, "for must be followed by a time, such as 5s: never CONDITION for TIME")]
     [InlineData("seed \uFFFD", 6, "is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8")]
-    public void What_is_not_right_is_told_with_its_place(string text, int column, string rule)
+    public void An_error_is_reported_with_its_position(string text, int column, string rule)
     {
         Assert.False(SimScenario.TryParse(text, out _, out string error));
         string[] lines = text.Split('\n');

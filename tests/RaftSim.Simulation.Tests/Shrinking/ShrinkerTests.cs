@@ -15,7 +15,7 @@ public sealed class ShrinkerTests
 
     // Goal: of hundreds of decisions, exactly the three that cause the failure are left.
     [Fact]
-    public void A_run_is_reduced_to_exactly_the_decisions_on_which_the_failure_rests()
+    public void A_run_is_reduced_to_exactly_the_decisions_that_cause_the_failure()
     {
         ShrunkRun left = Shrink(() => new Grudge());
         Assert.True(left.Before > 1_000, $"{left.Before} decisions are easily reduced");
@@ -30,7 +30,7 @@ public sealed class ShrinkerTests
 
     // Goal: single requests and single messages are kept if they matter, and faults are removed.
     [Fact]
-    public void Requests_and_messages_that_matter_are_left()
+    public void Requests_and_messages_that_matter_are_kept()
     {
         // After the faults have ended, every server gets one more request.
         ShrunkRun asked = Shrink(() => new Offended(commands: 4 + 3, isTwice: false));
@@ -48,7 +48,7 @@ public sealed class ShrinkerTests
     // Goal: the reduced run can be written to a file and read again. It then fails in the same way with the same
     // events, and its trace shows the failure.
     [Fact]
-    public void What_is_left_can_be_written_out_and_read_again()
+    public void A_shrunk_run_can_be_written_and_read_again()
     {
         ShrunkRun left = Shrink(() => new Grudge());
         SimScenario read = SimScenario.Parse(left.ToScenario());
@@ -66,7 +66,7 @@ public sealed class ShrinkerTests
     // Goal: a failure that appears only after the end of the faults, but is caused by one of them, is reduced, too, in
     // decisions and in time.
     [Fact]
-    public void What_fails_in_peace_is_reduced_to_a_short_war()
+    public void A_failure_after_the_faults_end_is_reduced_to_a_short_fault_period()
     {
         ShrunkRun left = Shrink(() => new Resentful());
         DecisionEntry only = Assert.Single(left.Decisions);
@@ -80,7 +80,7 @@ public sealed class ShrinkerTests
     [Theory]
     [InlineData(2)]
     [InlineData(20)]
-    public void What_rests_on_newcomers_is_reduced_and_they_come_when_they_came(int runsMax)
+    public void A_failure_that_needs_new_servers_keeps_their_join_times(int runsMax)
     {
         SimScenario scenario = new() { Seed = 2, Zones = 3, IsSwarm = true, Faults = FaultPlan.Of(FaultKind.Crash) };
         int founders = scenario.ServerCount - SimWorld.Swarm(2, faults: scenario.Faults, zones: 3).Options.Newcomers;
@@ -95,7 +95,7 @@ public sealed class ShrinkerTests
 
     // Goal: if a checker does not fail again in the same run, shrinking still succeeds and reports the original failure.
     [Fact]
-    public void A_failure_that_is_not_seen_again_is_told_as_it_was_seen()
+    public void A_failure_that_is_not_reproduced_is_reported_as_first_observed()
     {
         int runs = 0;
         ShrunkRun left = Assert.IsType<ShrunkRun>(
@@ -107,7 +107,7 @@ public sealed class ShrinkerTests
     // Goal: the steps of a script after the failure are removed together with the remaining time, and the result can be
     // read again.
     [Fact]
-    public void Steps_behind_the_failure_are_left_out()
+    public void Steps_after_the_failure_are_dropped()
     {
         SimScenario script = SimScenario.Parse("for 20s\nat 2s expect voters 5\nat 9s heal\n");
         ShrunkRun left = Assert.IsType<ShrunkRun>(new Shrinker(script).Shrink());
@@ -117,7 +117,7 @@ public sealed class ShrinkerTests
 
     // Goal: shrinking does not exceed the allowed number of runs, and its result still fails in the same way.
     [Fact]
-    public void A_shrinking_keeps_to_its_number_of_runs_and_tells_how_far_it_is()
+    public void Shrinking_respects_its_run_limit_and_reports_progress()
     {
         List<ShrinkProgress> told = [];
         Shrinker shrinker = new(Scenario, With(() => new Grudge()))
@@ -133,7 +133,7 @@ public sealed class ShrinkerTests
 
     // Goal: cancelled shrinking starts no further attempts, and returns its result so far.
     [Fact]
-    public void A_shrinking_that_is_cancelled_gives_what_is_left()
+    public void Cancelled_shrinking_returns_the_smallest_run_so_far()
     {
         int runs = 0;
         Shrinker shrinker = new(Scenario, With(() => new Grudge()))
@@ -159,7 +159,7 @@ public sealed class ShrinkerTests
 
     // Goal: a run can fail because something never happened. No decision causes such a failure, so it is reported unchanged.
     [Fact]
-    public void What_fails_for_lack_of_a_strike_is_left_as_it_is()
+    public void A_failure_caused_by_a_missing_fault_is_left_unchanged()
     {
         SimScenario never = Scenario with { Servers = 1, Faults = FaultPlan.Of(FaultKind.Bridge) };
         ShrunkRun left = Assert.IsType<ShrunkRun>(new Shrinker(never).Shrink());
@@ -169,7 +169,7 @@ public sealed class ShrinkerTests
 
     // Goal: a run that took too long is reduced to one that still takes too long, and not to one without any commands.
     [Fact]
-    public void What_takes_too_long_is_reduced_to_something_that_takes_too_long()
+    public void A_run_that_exceeds_a_time_limit_still_exceeds_it_after_shrinking()
     {
         SimScenario slow = Scenario with
         {

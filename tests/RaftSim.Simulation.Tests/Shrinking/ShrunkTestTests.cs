@@ -8,7 +8,7 @@ public sealed class ShrunkTestTests
 {
     // Goal: the written code is exactly the file Worlds/Seed708Tests.cs, which is compiled and run here like any other test.
     [Fact]
-    public void The_test_that_is_written_is_compiled_and_run_here()
+    public void The_generated_test_compiles_and_runs()
     {
         SimScenario scenario = new()
         {
@@ -35,7 +35,7 @@ public sealed class ShrunkTestTests
 
     // Goal: a world without swarm settings is written with its faults and workload.
     [Fact]
-    public void Worlds_without_a_swarm_are_written_with_their_work()
+    public void Worlds_without_a_swarm_are_written_with_their_workload()
     {
         SimScenario scenario = new()
         {
@@ -69,7 +69,7 @@ public sealed class ShrunkTestTests
 
     // Goal: for a run with custom options, the written test has a placeholder for them. Without custom options, it has none.
     [Fact]
-    public void Worlds_with_options_of_ones_own_are_written_with_a_place_for_them()
+    public void Worlds_with_custom_options_are_written_with_a_placeholder()
     {
         SimScenario scenario = SimScenario.Parse("seed 708\nswarm\nfaults crash\nfor 5s\nplanned 9s\n");
         string test = new ShrunkRun(scenario, scenario.Run(), [], options => options).ToTest();

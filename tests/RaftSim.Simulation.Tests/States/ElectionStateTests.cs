@@ -66,7 +66,7 @@ public sealed class ElectionStateTests
 
     // Goal: if a new leader is elected before the old one steps down, there are two leaders at once.
     [Fact]
-    public void Two_lead_at_once_until_the_first_one_knows()
+    public void Two_leaders_coexist_until_the_old_one_learns_the_new_term()
     {
         _rig.Lead(0, 2);
         _rig.Say(0, term: 3, role: RaftRole.Follower);
@@ -110,7 +110,7 @@ public sealed class ElectionStateTests
 
     // Goal: requests for votes are distinguished by the log and the earlier votes of the server that receives them.
     [Fact]
-    public void Requests_for_votes_are_told_apart()
+    public void Requests_for_votes_are_distinguished()
     {
         _rig.Append(0, 1, 5);
         _rig.Say(0, term: 2, vote: "id1");

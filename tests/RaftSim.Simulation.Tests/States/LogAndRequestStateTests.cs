@@ -14,7 +14,7 @@ public sealed class LogAndRequestStateTests
 
     // Goal: the lost end of a log is measured in entries.
     [Fact]
-    public void Lost_ends_of_logs_are_counted()
+    public void Truncated_log_tails_are_counted()
     {
         _rig.Append(0, 1, 109);
         _rig.Say(0, truncateFrom: 101);
@@ -26,7 +26,7 @@ public sealed class LogAndRequestStateTests
 
     // Goal: commands with an unknown outcome are distinguished by when they were applied, if ever.
     [Fact]
-    public void Unknown_outcomes_are_told_apart()
+    public void Unknown_outcomes_are_distinguished()
     {
         ErrorReply unknown = new(ServerErrorKind.OutcomeUnknown, "");
         _rig.Apply(1, "before");
@@ -74,7 +74,7 @@ public sealed class LogAndRequestStateTests
     // Goal: a message to an earlier installation of a server is recognized by its disk id. One to the current
     // installation does not count.
     [Fact]
-    public void A_message_to_a_former_self_is_seen()
+    public void A_message_to_a_former_self_is_detected()
     {
         RaftMessage heartbeat = new() { Kind = RaftMessageKind.Heartbeat, From = Id(1), To = Id(0), Term = new Term(1) };
         _rig.Receive(0, heartbeat, new DiskId(1, 0));

@@ -25,7 +25,7 @@ public sealed class PolicyStateTests
     [InlineData(EventAction.Demote, ReasonCode.ZoneIsLost, SimState.DeadOfLostZoneDemoted)]
     [InlineData(EventAction.Demote, ReasonCode.ReadReplica, SimState.ReplicaDemoted)]
     [InlineData(EventAction.TransferLeadership, ReasonCode.Upgrade, SimState.UpgradeMovesLeader)]
-    public void What_an_autopilot_does_is_recognised_by_its_reason(EventAction action, ReasonCode reason, SimState state)
+    public void An_autopilot_action_is_recognised_by_its_reason(EventAction action, ReasonCode reason, SimState state)
     {
         Raise(0, new(EventAction.Promote, EventPhase.Issued, ReasonCode.Stable));
         Raise(0, new(action, EventPhase.Refused, reason));
@@ -37,7 +37,7 @@ public sealed class PolicyStateTests
 
     // Goal: each status of an upgrade counts as a state, and so does an upgrade that continues under another leader.
     [Fact]
-    public void What_an_upgrade_is_at_is_seen_in_the_state()
+    public void The_phase_of_an_upgrade_is_read_from_the_state()
     {
         Show(0, UpgradeStatus.Idle);
         Show(1, UpgradeStatus.Disabled);

@@ -8,7 +8,7 @@ public sealed class StatesReachedTests
 {
     // Goal: sets of states can be combined, and the missing states are the rest of the catalogue.
     [Fact]
-    public void Sets_of_states_are_united()
+    public void Sets_of_states_are_merged()
     {
         StatesReached reached = default(StatesReached).With(StatesReached.All[0]).Union(
             default(StatesReached).With(StatesReached.All[^1]));
@@ -21,7 +21,7 @@ public sealed class StatesReachedTests
     // Goal: a long campaign must reach every state of the catalogue. One with fewer worlds, shorter runs or other
     // faults need not reach any.
     [Fact]
-    public void A_long_campaign_owes_every_state()
+    public void A_long_campaign_must_reach_every_state()
     {
         StatesReached reached = default;
         foreach (SimState state in StatesReached.All[1..])
@@ -39,7 +39,7 @@ public sealed class StatesReachedTests
 
     // Goal: a few worlds reach most of the catalogue, which shows that the world reports to the detector.
     [Fact]
-    public void A_few_worlds_reach_what_is_common()
+    public void A_few_worlds_reach_the_common_states()
     {
         StatesReached reached = default;
         for (ulong seed = 4_000; seed < 4_030; seed++)
@@ -55,7 +55,7 @@ public sealed class StatesReachedTests
 
     // Goal: user-defined states are listed in addition to those of the catalogue, each only once.
     [Fact]
-    public void States_of_ones_own_are_listed()
+    public void Custom_states_are_listed()
     {
         SimWorld world = new(seed: 1);
         world.Sometimes("b");

@@ -33,7 +33,7 @@ public sealed class CopyOnWriteTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_log_keeps_what_a_full_disk_refuses(bool copiesNames)
+    public void A_log_retains_the_writes_that_a_full_disk_refuses(bool copiesNames)
     {
         int refusals = 0;
         for (ulong seed = 1; seed <= 400; seed++)

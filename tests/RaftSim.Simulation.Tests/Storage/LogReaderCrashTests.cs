@@ -8,7 +8,7 @@ public sealed class LogReaderCrashTests
     // Goal: after crashes of all kinds, the reader finds no damage and exactly the state that the server then recovers,
     // even if it drops a torn end. Reading changes nothing.
     [Fact]
-    public void Reading_a_crashed_folder_tells_what_its_server_recovers()
+    public void Reading_a_crashed_folder_shows_what_its_server_recovers()
     {
         int torn = 0;
         for (ulong seed = 500; seed < 700; seed++)

@@ -35,7 +35,7 @@ public sealed class SimDiskDrawTests
 
     // Goal: the length of one life of a disk does not affect the next one.
     [Fact]
-    public void The_length_of_one_life_leaves_the_next_as_it_was()
+    public void The_length_of_one_incarnation_does_not_affect_the_next()
     {
         SimDiskOptions options = _failing with { StallsPerMillion = 250_000 };
         List<(Duration Delay, DiskStatus Status)> shorter = Run(options, 10, Operations);

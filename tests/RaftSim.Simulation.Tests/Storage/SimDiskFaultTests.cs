@@ -85,7 +85,7 @@ public sealed class SimDiskFaultTests
 
     // Goal: bit rot changes one bit of durable data in one file, which must have a minimum length.
     [Fact]
-    public void Rot_changes_one_durable_bit()
+    public void Bit_rot_changes_one_durable_bit()
     {
         Assert.False(_disk.Rot(new Prng(3)));
         byte[] before = new byte[4_096];

@@ -74,7 +74,7 @@ public sealed class WriteAheadLogCrashTests
 
     // Goal: durable data survives long lives with many crashes of all kinds, and nothing that was cut off ever comes back.
     [Fact]
-    public void Many_lives_with_many_crashes_recover_what_was_durable()
+    public void Repeated_crashes_recover_what_was_durable()
     {
         ulong[] faults = new ulong[(int)SimDiskFault.Wipe + 1];
         for (ulong seed = 100; seed < 300; seed++)
@@ -105,7 +105,7 @@ public sealed class WriteAheadLogCrashTests
     // frames have the length of a sector here. One write contains several of them, the crash loses some and keeps later
     // ones, and then one more is written.
     [Fact]
-    public void What_is_left_behind_a_torn_end_never_comes_back()
+    public void Data_after_a_torn_tail_never_reappears()
     {
         // With its surrounding headers, this payload fills a sector.
         const int Bytes = 438;
@@ -138,7 +138,7 @@ public sealed class WriteAheadLogCrashTests
     // Goal: after a failed sync, the log reports nothing as durable. If only the process restarts, the lost pages are
     // still in the cache, and the log makes them durable before it builds on them (fsyncgate, M07).
     [Fact]
-    public void Failed_operations_are_final_and_a_restart_believes_no_lost_page()
+    public void Failed_operations_are_final_and_a_restart_trusts_no_lost_page()
     {
         int failures = 0;
         for (ulong seed = 1000; seed < 1400; seed++)

@@ -37,7 +37,7 @@ public sealed class RunStoryTests
 
     // Goal: an action that autopilot refuses appears once, with its reason.
     [Fact]
-    public void A_refusal_is_told_once_with_its_reason()
+    public void A_refusal_is_reported_once_with_its_reason()
     {
         RunStory story = SimScenario.Parse("autopilot MinQuorum=3\nfor 90s\nat 10s stop s2").Tell(3);
         string text = string.Join('\n', story.Lines.Select(static line => line.Text));
@@ -68,7 +68,7 @@ public sealed class RunStoryTests
 
     // Goal: the most frequent course counts as the usual one, and the run with the longest standstill as the worst.
     [Fact]
-    public void The_usual_course_and_the_worst_are_found()
+    public void The_most_common_outcome_and_the_worst_are_found()
     {
         SimScenario question = SimScenario.Parse("servers 3\nfor 40s\nat 10s stop any 1");
         WhatIfAnswer stories = new(Enumerable.Range(1, 20).Select(seed => question.Tell((ulong)seed)));

@@ -16,7 +16,7 @@ public sealed class StoryTextTests
     [InlineData("{who} does not answer", "s1,s2", "s1 and s2 do not answer.")]
     [InlineData("autopilot removes {who}", "s1,s2", "Autopilot removes s1 and s2.")]
     [InlineData("network heals", "", "Network heals.")]
-    public void A_sentence_agrees_with_its_servers(string form, string names, string sentence) =>
+    public void A_verb_agrees_with_the_number_of_servers(string form, string names, string sentence) =>
         Assert.Equal(sentence, StoryText.Sentence(form, names.Split(',', StringSplitOptions.RemoveEmptyEntries)));
 
     // Goal: only whole words are names of servers.

@@ -30,7 +30,7 @@ public sealed class RequirementTests
     [InlineData("Commands max <= 5s", "must be")]
     [InlineData("elections max <= 5s", "must be")]
     [InlineData("standstill p99 <= 5s", "supports only max")]
-    public void Nonsense_is_refused_with_the_rule(string text, string rule)
+    public void Invalid_input_is_refused_with_the_rule(string text, string rule)
     {
         Assert.False(Requirement.TryParse(text, out _, out string error));
         Assert.Contains(rule, error, StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class RequirementTests
     // Goal: a time equal to the limit is allowed, and a longer one is reported with its value. If nothing was measured,
     // a limit on commands or failovers is not met.
     [Fact]
-    public void A_breach_tells_what_was_the_case()
+    public void A_breach_reports_the_measured_value()
     {
         RunTimes times = new();
         Requirement commands = new(RunMeasure.Commands, 100, Duration.Seconds(2));

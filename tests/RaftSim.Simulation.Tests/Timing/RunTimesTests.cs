@@ -8,7 +8,7 @@ public sealed class RunTimesTests
 {
     // Goal: the time of a command lasts from the request to the reply, as in the world's own records.
     [Fact]
-    public void Commands_take_from_asking_to_the_answer()
+    public void Command_latency_runs_from_request_to_answer()
     {
         SimWorld world = new(seed: 3, servers: 3);
         world.RunFor(Duration.Seconds(3));

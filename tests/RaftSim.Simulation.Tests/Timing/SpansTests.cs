@@ -7,7 +7,7 @@ public sealed class SpansTests
 {
     // Goal: over nine powers of ten, a percentile is never too low and at most 1/64 too high, and the maximum is exact.
     [Fact]
-    public void Percentiles_are_those_of_the_sorted_list_but_for_a_64th()
+    public void Percentiles_are_within_a_64th_of_those_of_the_sorted_list()
     {
         Prng draws = new(11);
         for (int round = 0; round < 50; round++)
@@ -34,7 +34,7 @@ public sealed class SpansTests
 
     // Goal: combining two sets of times gives the same result as adding all times to one set.
     [Fact]
-    public void Adding_others_is_adding_each_of_them()
+    public void Merging_equals_adding_each_value()
     {
         Spans few = Of(5, 700, 90_000);
         Spans more = Of(3, 4_000_000_000, 12);
@@ -47,7 +47,7 @@ public sealed class SpansTests
 
     // Goal: an empty set has zero for every value, and invalid arguments are refused with their names.
     [Fact]
-    public void Nothing_and_nonsense()
+    public void Empty_and_invalid_input_is_handled()
     {
         Spans none = new();
         Assert.Equal((0, Duration.Zero, Duration.Zero), (none.Count, none.Max, none.Percentile(99)));

@@ -177,7 +177,7 @@ public sealed class AddressTests
 
     // Goal: a server that quickly returns to an earlier address is not reported as a copy of itself.
     [Fact]
-    public void A_server_that_returns_to_an_earlier_address_is_no_copy()
+    public void A_server_that_returns_to_an_earlier_address_is_not_a_copy()
     {
         SimWorld world = new(seed: 58);
         int leader = world.AwaitLeader();
@@ -203,7 +203,7 @@ public sealed class AddressTests
 
     // Goal: messages to an abandoned address reach no server until another one moves there.
     [Fact]
-    public void What_is_sent_to_an_old_address_reaches_the_server_that_is_there_now()
+    public void A_message_to_an_old_address_reaches_the_server_that_is_there_now()
     {
         SimWorld world = new(seed: 53);
         world.AwaitLeader();
@@ -232,7 +232,7 @@ public sealed class AddressTests
 
     // Goal: if a server leaves its address, messages in flight to it are lost, but the messages that it has sent arrive.
     [Fact]
-    public void What_is_on_its_way_to_a_server_that_moves_is_lost()
+    public void A_message_in_flight_to_a_server_that_moves_is_lost()
     {
         Timeline timeline = new(new EventHeap());
         SimNetwork network = new(timeline, 1, [new("s0:1"), new("s1:1")], new FaultCounts());

@@ -9,7 +9,7 @@ public sealed class AmbushTests
     [InlineData(SimState.StruckWhenAddedAgain)]
     [InlineData(SimState.CrashBeforeFirstSync)]
     [InlineData(SimState.LateAnswersAfterElection)]
-    public void Every_occasion_is_struck_in_some_world(SimState struck)
+    public void Every_ambush_occasion_occurs_in_some_world(SimState struck)
     {
         bool isStruck = false;
         for (ulong seed = 1; seed <= 60 && !isStruck; seed++)

@@ -8,7 +8,7 @@ public sealed class ArgumentTests
 {
     // Goal: the duration of a run must be positive and not too long. The same holds for every other time span that a world gets.
     [Fact]
-    public void Spans_that_are_none_are_refused()
+    public void Invalid_durations_are_refused()
     {
         SimWorld world = new(1);
         Assert.Equal("duration", Refused(() => world.Run(Duration.Seconds(-3))));
@@ -21,7 +21,7 @@ public sealed class ArgumentTests
 
     // Goal: an unknown server number is refused with the range of valid ones.
     [Fact]
-    public void Servers_that_are_none_are_refused()
+    public void Invalid_server_numbers_are_refused()
     {
         SimWorld world = new(1, 3);
         Action[] verbs =
@@ -48,7 +48,7 @@ public sealed class ArgumentTests
     // Goal: chances must be given in thousandths, time spans must not be negative, and a maximum must not be less than
     // its minimum.
     [Fact]
-    public void Options_that_make_no_sense_are_refused()
+    public void Invalid_options_are_refused()
     {
         Assert.Equal("DropPerMille", Refused(new SimOptions { Network = new LinkOptions { DropPerMille = -5 } }));
         Assert.Equal("SlowPerMille", Refused(new SimOptions { Network = new LinkOptions { SlowPerMille = 5_000 } }));
@@ -69,7 +69,7 @@ public sealed class ArgumentTests
 
     // Goal: a workload with invalid settings is refused, too.
     [Fact]
-    public void Work_that_makes_no_sense_is_refused()
+    public void An_invalid_workload_is_refused()
     {
         Assert.Equal("SessionClients", Refused(() => new SimWorld(1).WithWorkload(new Workload { SessionClients = 0 })));
         Assert.Equal("Gap", Refused(() => new SimWorld(1).WithWorkload(new Workload { Gap = Duration.Seconds(-1) })));

@@ -48,7 +48,7 @@ public sealed class BrokenWorldTests
 
     // Goal: a user's checker ends the run at the moment when it reports a violation, and the result names it.
     [Fact]
-    public void A_checker_of_the_user_ends_the_run_and_is_named()
+    public void A_checker_of_the_user_ends_the_run_and_is_reported()
     {
         SimWorld world = new(seed: 603, servers: 3, new SimOptions { Checkers = [new Impatient(10)] });
         SimulationResult result = world.Run(Span);
@@ -75,7 +75,7 @@ public sealed class BrokenWorldTests
     // Goal: random disk failures end together with all other faults. Here the disks fail often and stall. Each world
     // recovers at the end of its run, which it could not do if the failures continued.
     [Fact]
-    public void Failures_by_chance_end_with_all_other_faults()
+    public void Random_failures_end_with_all_other_faults()
     {
         SimDiskOptions bad = new() { FailuresPerMillion = 50_000, SyncFailuresPerMillion = 50_000, StallsPerMillion = 50_000 };
         for (ulong seed = 610; seed < 615; seed++)
@@ -89,7 +89,7 @@ public sealed class BrokenWorldTests
     // Goal: a leader that treats live servers as dead is detected, even if nothing else is wrong. Here all servers vote
     // and are up to date, but count as dead after a nanosecond of silence.
     [Fact]
-    public void A_leader_that_takes_servers_for_dead_is_seen()
+    public void A_leader_that_treats_live_servers_as_dead_is_detected()
     {
         SimWorld world = new(seed: 616, servers: 5, new SimOptions
         {
@@ -122,7 +122,7 @@ public sealed class BrokenWorldTests
 
     // Goal: a world that cannot recover fails its liveness check, which reports the state of every server.
     [Fact]
-    public void A_world_that_does_not_recover_is_told_with_the_state_of_every_server()
+    public void A_world_that_does_not_recover_is_reported_with_the_state_of_every_server()
     {
         SimWorld world = SimWorld.Swarm(605, 3, FaultPlan.None);
         world.Network.Options = LinkOptions.Calm with { DropPerMille = 1_000 };
@@ -137,7 +137,7 @@ public sealed class BrokenWorldTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_server_with_another_state_is_seen(bool isSettings)
+    public void A_server_with_another_state_is_detected(bool isSettings)
     {
         SimWorld world = new(seed: 608);
         world.AwaitLeader();

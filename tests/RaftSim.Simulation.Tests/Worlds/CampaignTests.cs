@@ -5,7 +5,7 @@ public sealed class CampaignTests
 {
     // Goal: user-defined states are counted over all worlds, and a state that no world has reached is named.
     [Fact]
-    public void States_of_ones_own_can_be_required_of_a_campaign()
+    public void Custom_states_can_be_required_of_a_campaign()
     {
         SimCampaign campaign = new();
         for (ulong seed = 1; seed <= 20; seed++)
@@ -52,7 +52,7 @@ public sealed class CampaignTests
     // Goal: after the faults, most worlds of a swarm stay quiet for long enough to check whether a majority makes
     // progress. The faults themselves last only five seconds, which is too short for that.
     [Fact]
-    public void Liveness_under_faults_is_judged_in_the_lull_after_them()
+    public void Liveness_under_faults_is_checked_in_the_quiet_period_after_them()
     {
         SimCampaign campaign = new();
         for (ulong seed = 1; seed <= 10; seed++)

@@ -5,7 +5,7 @@ public sealed class CancellationTests
 {
     // Goal: a cancelled world stops between two events and loses none of them, so it can continue as if it had not been stopped.
     [Fact]
-    public void A_world_that_was_cancelled_can_go_on()
+    public void A_world_that_was_cancelled_can_continue()
     {
         int asked = 0;
         SimWorld world = new(seed: 5, servers: 3) { IsCancelled = () => ++asked > 500 };

@@ -79,7 +79,7 @@ public sealed class CopyTests
     // Goal: a report from one process never counts for another one that is added under the same id, because only
     // members are asked for reports.
     [Fact]
-    public void Only_members_are_asked_how_they_are()
+    public void Only_members_are_asked_for_their_stats()
     {
         SimWorld world = new(seed: 65);
         int leader = world.AwaitLeader();
@@ -101,7 +101,7 @@ public sealed class CopyTests
 
     // Goal: a copy can be restarted unless it has been removed for good. When the faults end, all copies are removed.
     [Fact]
-    public void A_copy_that_was_taken_away_never_returns()
+    public void A_copy_that_was_shut_down_never_returns()
     {
         SimWorld world = new(seed: 63);
         int first = world.CopyDisk(0);

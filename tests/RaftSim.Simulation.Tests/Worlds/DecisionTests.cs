@@ -10,7 +10,7 @@ public sealed class DecisionTests
     [InlineData(701)]
     [InlineData(702)]
     [InlineData(703)]
-    public void Recording_changes_nothing_and_all_that_was_recorded_is_the_same_run(ulong seed)
+    public void Recording_changes_nothing_and_replaying_all_decisions_gives_the_same_run(ulong seed)
     {
         SimulationResult plain = SimWorld.Swarm(seed).Run(Span).RequireSuccess();
         (SimulationResult recorded, IReadOnlyList<DecisionEntry> all) = Run(seed, only: null);
@@ -36,7 +36,7 @@ public sealed class DecisionTests
     [InlineData(DecisionKind.Strike)]
     [InlineData(DecisionKind.Message)]
     [InlineData(DecisionKind.Request)]
-    public void Leaving_one_out_leaves_the_others_as_they_were(DecisionKind kind)
+    public void Omitting_one_decision_leaves_the_others_unchanged(DecisionKind kind)
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Crash, FaultKind.Pause, FaultKind.Drop);
         (SimulationResult before, IReadOnlyList<DecisionEntry> all) = Run(705, only: null, plan);
@@ -59,7 +59,7 @@ public sealed class DecisionTests
     [Theory]
     [InlineData(711)]
     [InlineData(712)]
-    public void The_blows_of_an_ambush_can_stand_for_it(ulong seed)
+    public void The_blows_of_an_ambush_can_replace_it(ulong seed)
     {
         SimWorld whole = SimWorld.Swarm(seed, faults: FaultPlan.Of(FaultKind.Ambush));
         DecisionLog log = new();
@@ -85,7 +85,7 @@ public sealed class DecisionTests
 
     // Goal: the effect of a decision is described in words, together with its later consequences.
     [Fact]
-    public void What_a_decision_did_is_told_with_what_followed()
+    public void A_decision_is_described_with_its_effects()
     {
         (_, IReadOnlyList<DecisionEntry> all) = Run(707, only: null, FaultPlan.Of(FaultKind.Crash, FaultKind.Drop));
         DecisionEntry crash = all.First(entry => entry.Decision.Fault == FaultKind.Crash && entry.Words.Length > 0);

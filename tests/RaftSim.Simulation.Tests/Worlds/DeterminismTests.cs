@@ -86,7 +86,7 @@ public sealed class DeterminismTests
 
     // Goal: a world can only be run to its end once, because a second run would not be the run of its seed.
     [Fact]
-    public void A_world_runs_by_itself_only_once()
+    public void Run_can_be_called_only_once_on_a_world()
     {
         SimWorld world = new(seed: 551);
         world.Run(Duration.Seconds(1));

@@ -3,13 +3,13 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests the explanations of autopilot. Source: the item "Explain".</summary>
+/// <summary>Tests the explanations of autopilot.</summary>
 public sealed class ExplanationTests
 {
     // Goal: any server can be asked for the explanation. The leader's answer mentions a dead server before its removal,
     // and the events afterwards.
     [Fact]
-    public void The_leader_says_why_a_server_goes_and_that_it_is_gone()
+    public void The_leader_explains_a_removal_before_and_after_it()
     {
         SimWorld world = new(seed: 19, servers: 5);
         int leader = world.AwaitLeader();
@@ -41,7 +41,7 @@ public sealed class ExplanationTests
 
     // Goal: if reconciliation is disabled, a leader still checks health but removes no server, and its explanation says so.
     [Fact]
-    public void A_leader_that_is_to_do_nothing_says_so()
+    public void A_leader_with_reconciliation_off_reports_that()
     {
         SimWorld world = new(seed: 22, servers: 5, new SimOptions
         {
@@ -103,7 +103,7 @@ public sealed class ExplanationTests
 
     // Goal: only the leader can explain. Without one, the error names the silent voters, which are the cause.
     [Fact]
-    public void Without_a_leader_nobody_explains()
+    public void Without_a_leader_there_is_no_explanation()
     {
         SimWorld world = new(seed: 21);
         int left = world.AwaitLeader();

@@ -36,7 +36,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     // Goal: copies of messages that faults create are counted separately, so the number of delivered messages never
     // exceeds the number of sent ones.
     [Fact]
-    public void Copies_of_messages_are_counted_apart()
+    public void Duplicates_of_messages_are_counted_separately()
     {
         SimulationResult result = new SimWorld(
             seed: 41, servers: 3, new SimOptions { Network = new LinkOptions { DuplicatePerMille = 500 } }).Run(Span);
@@ -56,7 +56,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     [InlineData(FaultKind.Isolate, "isolate leader")]
     [InlineData(FaultKind.Partition, "partition s0")]
     [InlineData(FaultKind.Pause, "pause leader 1s")]
-    public void What_a_script_does_counts_when_something_comes_of_it(FaultKind kind, string verb)
+    public void A_scripted_fault_counts_when_it_has_an_effect(FaultKind kind, string verb)
     {
         const string World = "servers 3\nfor 10s\nrequests none\n";
         string down = string.Concat(Enumerable.Range(0, 3).Select(server => $"at 3s crash s{server}\n"));
@@ -103,7 +103,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     [InlineData(FaultKind.ConnectionReset)]
     [InlineData(FaultKind.StalledDisk)]
     [InlineData(FaultKind.SlowServer)]
-    public void What_strikes_nobody_is_not_counted(FaultKind kind)
+    public void A_fault_without_an_effect_is_not_counted(FaultKind kind)
     {
         SimWorld world = new(seed: 3);
         for (int server = 0; server < 3; server++)

@@ -9,7 +9,7 @@ public sealed class FaultVerbTests
     // Goal: a leader with a stalled disk is replaced, although it could still send heartbeats (hashicorp/raft #503).
     // The documentation uses this example.
     [Fact]
-    public void A_leader_whose_disk_stalls_makes_way()
+    public void A_leader_with_a_stalled_disk_steps_down()
     {
         SimWorld world = new(seed: 503, servers: 3);
         int stalled = world.AwaitLeader();
@@ -22,7 +22,7 @@ public sealed class FaultVerbTests
 
     // Goal: a rule drops exactly the intended message. A rule that drops nothing does not change the run.
     [Fact]
-    public void A_rule_loses_the_message_that_it_means()
+    public void A_rule_drops_the_message_that_it_matches()
     {
         (ulong Lost, ulong Sent, UInt128 Hash) with = Play(1);
         Assert.Equal(1UL, with.Lost);
@@ -58,7 +58,7 @@ public sealed class FaultVerbTests
 
     // Goal: a rule delays messages for the given time, and ends together with all faults.
     [Fact]
-    public void A_rule_holds_messages_up_until_peace_comes()
+    public void A_rule_delays_messages_until_the_faults_end()
     {
         SimWorld world = new(seed: 32);
         int leader = world.AwaitLeader();
@@ -73,7 +73,7 @@ public sealed class FaultVerbTests
 
     // Goal: invalid arguments are refused, and have no effect.
     [Fact]
-    public void What_has_no_meaning_is_refused()
+    public void Invalid_arguments_are_refused()
     {
         SimWorld world = new(seed: 33);
         Assert.Throws<ArgumentOutOfRangeException>(() => world.SlowDisk(0, 0));

@@ -32,7 +32,7 @@ public sealed class FormingTests
     // flood a cluster with hundreds of servers. This once happened, because each server wrote to all others whenever it
     // met a new one.
     [Fact]
-    public void A_hundred_servers_form_a_cluster_with_four_announcements_for_each_two_of_them()
+    public void A_hundred_servers_form_a_cluster_with_four_announcements_per_pair()
     {
         const int servers = 100;
         SimWorld world = new(1, servers);
@@ -71,7 +71,7 @@ public sealed class FormingTests
         world.Await(() => world.Voters() == "0 1 2 3 4 5 6", "votes for all again");
     }
 
-    // Goal: faults leave a log on one server of each list. Otherwise these servers could not tell their start from the first one.
+    // Goal: faults leave a log on one server of each list. Otherwise these servers would treat their start as the first one.
     [Fact]
     public void Faults_do_not_empty_all_servers_of_a_list()
     {

@@ -128,7 +128,7 @@ public sealed class InPlaceUpgradeTests
 
     // Goal: an upgrade by tags ends whenever an operator allows it, also just before newcomers get their votes.
     [Fact]
-    public void An_upgrade_by_tags_ends_whenever_it_is_allowed()
+    public void An_upgrade_by_tags_completes_whenever_it_is_allowed()
     {
         for (int offset = 0; offset < 20; offset++)
         {

@@ -44,7 +44,7 @@ public sealed class JoiningTests
 
     // Goal: the server's own address, and addresses that do not answer, are reported and change nothing.
     [Fact]
-    public void What_cannot_join_is_named()
+    public void A_server_that_cannot_join_is_reported()
     {
         SimWorld world = World(6, new());
         int leader = world.AwaitLeader();
@@ -238,7 +238,7 @@ public sealed class JoiningTests
 
     // Goal: a server that was refused for its name, and has stopped, is no longer listed on any server.
     [Fact]
-    public void A_refused_namesake_disappears_when_it_stops()
+    public void A_refused_server_with_a_duplicate_name_disappears_when_it_stops()
     {
         SimWorld world = World(13, new(), (options, _) => options with { Name = "s1" });
         world.AwaitLeader();
@@ -268,7 +268,7 @@ public sealed class JoiningTests
 
     // Goal: a server that was started to join, and cannot, says why in one line.
     [Fact]
-    public void A_join_without_success_says_why()
+    public void A_failed_join_reports_why()
     {
         RaisedEvents events = new();
         SimWorld world = World(12, events);

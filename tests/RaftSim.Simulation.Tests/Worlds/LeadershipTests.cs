@@ -97,7 +97,7 @@ public sealed class LeadershipTests
     // Goal: a short pause does not cause an election, because the server reads the waiting heartbeats before it checks
     // its election timer.
     [Fact]
-    public void A_follower_that_pauses_disturbs_nobody()
+    public void A_follower_that_pauses_does_not_disrupt_the_cluster()
     {
         SimWorld world = new(seed: 5);
         int leader = world.AwaitLeader();
@@ -112,7 +112,7 @@ public sealed class LeadershipTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_leader_behind_a_bridge_gives_way(bool bothWays)
+    public void A_leader_that_is_reachable_only_through_a_bridge_steps_down(bool bothWays)
     {
         SimWorld world = new(seed: 6, servers: 5);
         int old = world.AwaitLeader();

@@ -40,7 +40,7 @@ public sealed class LeaseTests
     [InlineData(0, true)]
     [InlineData(RaftOptions.ClockDriftPpmDefault, false)]
     [InlineData(RaftOptions.ClockDriftPpmDefault, true)]
-    public void No_read_is_stale_when_another_server_is_in_a_hurry_to_lead(int driftPpm, bool restarts)
+    public void No_read_is_stale_when_another_server_campaigns_early(int driftPpm, bool restarts)
     {
         for (ulong seed = 810; seed < 850; seed++)
         {

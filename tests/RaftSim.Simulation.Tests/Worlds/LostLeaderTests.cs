@@ -70,7 +70,7 @@ public sealed class LostLeaderTests
 
     // Goal: if the leader's disk fails, requests through other servers end as if it had crashed: the next leader answers them.
     [Fact]
-    public void Requests_survive_a_leader_whose_disk_fails()
+    public void Requests_survive_a_disk_failure_on_the_leader()
     {
         SimWorld world = new(seed: 41);
         int old = world.AwaitLeader();
@@ -127,7 +127,7 @@ public sealed class LostLeaderTests
 
     // Goal: the same holds for writes that exist only at the end of a deposed leader's log.
     [Fact]
-    public void What_only_the_old_leader_had_goes_to_the_next_one_when_it_is_back()
+    public void A_write_that_only_the_old_leader_had_goes_to_the_next_one_when_it_returns()
     {
         SimWorld world = new(seed: 35);
         int old = world.AwaitLeader();
@@ -146,7 +146,7 @@ public sealed class LostLeaderTests
     // Goal: if a snapshot hides whether a write was applied, the caller learns within an election timeout that the
     // outcome is unknown.
     [Fact]
-    public void Behind_a_snapshot_the_outcome_is_unknown_and_soon_said()
+    public void An_outcome_that_a_snapshot_hides_is_promptly_reported_as_unknown()
     {
         SimWorld world = new(seed: 36, servers: 5, new SimOptions
         {

@@ -9,7 +9,7 @@ public sealed class MembershipTests
 {
     // Goal: a live server that an operator has removed is admitted again, first without a vote and then with one.
     [Fact]
-    public void A_removed_live_server_is_let_in_again_and_promoted()
+    public void A_removed_live_server_is_admitted_again_and_promoted()
     {
         SimWorld world = new(seed: 11);
         int leader = world.AwaitLeader();
@@ -26,7 +26,7 @@ public sealed class MembershipTests
 
     // Goal: a leader that an operator removes steps down, and its successor admits it again.
     [Fact]
-    public void A_removed_leader_steps_down_and_is_let_in_again()
+    public void A_removed_leader_steps_down_and_is_admitted_again()
     {
         SimWorld world = new(seed: 12);
         int removed = world.AwaitLeader();
@@ -70,12 +70,12 @@ public sealed class MembershipTests
         ServerId[] IdsAt(int server) => [.. world.Status(server).Configuration.Servers.ToArray().Select(member => member.Id)];
     }
 
-    // Goal: while one of three voters is down, no other one can leave, because the cluster would stand still. That holds from the
+    // Goal: while one of three voters is down, no other one can leave, because the cluster would stall. That holds from the
     // moment when the first one stops. The other one can leave as soon as the first one is back.
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
-    public void Nobody_leaves_while_the_others_are_no_majority(int seconds)
+    public void No_server_leaves_while_the_others_lack_a_majority(int seconds)
     {
         SimWorld world = new(seed: 14);
         int leader = world.AwaitLeader();
@@ -160,7 +160,7 @@ public sealed class MembershipTests
     // Goal: a dead server makes the cluster unhealthy, is removed, and counts again when it returns. Any server can
     // report the health.
     [Fact]
-    public void A_dead_server_is_pruned_and_the_health_is_right_all_along()
+    public void A_dead_server_is_pruned_and_the_health_is_correct_throughout()
     {
         SimWorld world = new(seed: 14, servers: 5);
         int leader = world.AwaitLeader();
@@ -214,7 +214,7 @@ public sealed class MembershipTests
 
     // Goal: if the clean-up is disabled, a dead server remains a member and reduces the failure tolerance.
     [Fact]
-    public void Without_clean_up_a_dead_server_stays()
+    public void Without_cleanup_a_dead_server_stays()
     {
         SimWorld world = new(seed: 15, servers: 5);
         int leader = world.AwaitLeader();
@@ -277,7 +277,7 @@ public sealed class MembershipTests
 
     // Goal: if several writers use the same index, exactly one of them succeeds.
     [Fact]
-    public void Of_two_check_and_sets_from_one_index_one_wins()
+    public void Only_one_of_two_check_and_sets_with_the_same_index_succeeds()
     {
         SimWorld world = new(seed: 18);
         int leader = AwaitSettings(world);

@@ -56,7 +56,7 @@ public sealed class MissingVotesTests
     // Goal: after an upgrade by new servers, the old ones that are still there vote again when a new one dies, until it is
     // back.
     [Fact]
-    public void Old_servers_stand_in_for_a_new_one()
+    public void Old_servers_substitute_for_a_new_one()
     {
         SimWorld world = new(seed: 3, servers: 6, WithNewcomers(old: 3, newer: 3));
         world.Await(() => world.Voters() == "0 1 2", "three voters");
@@ -74,7 +74,7 @@ public sealed class MissingVotesTests
 
     // Goal: a failed server that autopilot has removed counts in later upgrades until an operator gives it up, too.
     [Fact]
-    public void An_upgrade_does_not_wait_for_servers_that_operators_gave_up()
+    public void An_upgrade_does_not_wait_for_servers_that_an_operator_removed()
     {
         SimWorld world = new(seed: 4, servers: 8, WithNewcomers(old: 5, newer: 3));
         world.Await(() => world.Voters() == "0 1 2 3 4", "five voters");

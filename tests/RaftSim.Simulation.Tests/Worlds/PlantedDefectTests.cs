@@ -13,7 +13,7 @@ public sealed class PlantedDefectTests
     // Goal: a server that gives up although its disk should have no fault is detected. Here a bit of its disk is
     // changed without the world's knowledge.
     [Fact]
-    public void A_server_that_gives_up_without_a_cause_is_seen()
+    public void A_server_that_stops_without_a_cause_is_detected()
     {
         SimWorld world = new(seed: 621);
         world.AwaitLeader();
@@ -32,7 +32,7 @@ public sealed class PlantedDefectTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_answer_that_nobody_waits_for_is_seen(bool isSecond)
+    public void An_answer_without_a_request_is_detected(bool isSecond)
     {
         SimWorld world = new(seed: 622);
         int leader = world.AwaitLeader();
@@ -56,7 +56,7 @@ public sealed class PlantedDefectTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_alarm_for_nothing_is_seen(bool isLate)
+    public void A_false_alarm_is_detected(bool isLate)
     {
         SimWorld world = new(seed: 625);
         int leader = world.AwaitLeader();
@@ -75,7 +75,7 @@ public sealed class PlantedDefectTests
 
     // Goal: a moment of virtual time that never ends is detected.
     [Fact]
-    public void A_moment_that_never_ends_is_seen()
+    public void Virtual_time_that_stops_advancing_is_detected()
     {
         SimWorld world = new(seed: 623);
         world.AwaitLeader();
@@ -90,7 +90,7 @@ public sealed class PlantedDefectTests
     // Goal: a session that disappears while it is in use is detected. Here the time by which sessions expire jumps
     // forward on every server.
     [Fact]
-    public void A_session_that_ends_too_soon_is_seen()
+    public void A_session_that_ends_too_soon_is_detected()
     {
         SimWorld world = new(seed: 624);
         int leader = world.AwaitLeader();
@@ -122,7 +122,7 @@ public sealed class PlantedDefectTests
 
     // Goal: a server through which no command succeeds is detected. Here it is still isolated.
     [Fact]
-    public void A_server_through_which_nothing_gets_is_seen()
+    public void A_server_that_serves_no_command_is_detected()
     {
         SimWorld world = new(seed: 625, options: new SimOptions { Configure = Keep });
         int leader = world.AwaitLeader();
@@ -133,7 +133,7 @@ public sealed class PlantedDefectTests
 
     // Goal: a request that is never answered is detected. Here it was never sent to a server.
     [Fact]
-    public void A_request_without_an_answer_is_seen()
+    public void A_request_without_an_answer_is_detected()
     {
         SimWorld world = new(seed: 626);
         world.AwaitLeader();
@@ -143,7 +143,7 @@ public sealed class PlantedDefectTests
 
     // Goal: a server that does not get its vote back is detected. Here autopilot never runs.
     [Fact]
-    public void A_server_without_its_vote_is_seen()
+    public void A_server_without_its_vote_is_detected()
     {
         SimWorld world = new(seed: 627, options: new SimOptions
         {
@@ -159,7 +159,7 @@ public sealed class PlantedDefectTests
 
     // Goal: a failed transfer of leadership is detected. Here the request to take over is lost.
     [Fact]
-    public void Leadership_that_does_not_move_is_seen()
+    public void Leadership_that_does_not_move_is_detected()
     {
         SimWorld world = new(seed: 628);
         world.AwaitLeader();
@@ -176,7 +176,7 @@ public sealed class PlantedDefectTests
     [Theory]
     [InlineData("one-voter-per-zone", "zone z0 has 2 voters")]
     [InlineData("upgrade-ends", "s0 runs 0.1.0 and still votes")]
-    public void An_autopilot_that_does_nothing_is_seen(string checker, string why)
+    public void An_autopilot_that_does_nothing_is_detected(string checker, string why)
     {
         bool isZones = checker == "one-voter-per-zone";
         SimWorld world = new(seed: 629, servers: 6, new SimOptions

@@ -9,7 +9,7 @@ public sealed class PlantedLivenessTests
 {
     // Goal: a world that does not elect a leader is detected. Here all messages are lost.
     [Fact]
-    public void A_world_without_a_leader_is_seen()
+    public void A_world_without_a_leader_is_detected()
     {
         SimWorld world = Calm(631, out _);
         world.Network.Rule = static (_, _, _) => Verdict.Drop;
@@ -20,7 +20,7 @@ public sealed class PlantedLivenessTests
     // Goal: a leader that still treats a returned server as dead is detected. Here autopilot computes a state only
     // once, when it starts to lead.
     [Fact]
-    public void A_leader_that_does_not_hear_who_is_back_is_seen()
+    public void A_leader_that_ignores_a_returning_server_is_detected()
     {
         SimWorld world = Calm(632, out int gone, options => options with { AutopilotStateInterval = Duration.Seconds(86_400) });
         world.Crash(gone);
@@ -36,7 +36,7 @@ public sealed class PlantedLivenessTests
 
     // Goal: a server that does not catch up is detected. Here it gets heartbeats but no entries.
     [Fact]
-    public void A_server_that_does_not_catch_up_is_seen()
+    public void A_server_that_does_not_catch_up_is_detected()
     {
         SimWorld world = Calm(633, out int behind);
         world.Network.Rule = (_, to, envelope) =>

@@ -41,7 +41,7 @@ public sealed class PolicyWorldTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_world_with_zones_comes_to_rest(int number) =>
+    public void A_world_with_zones_reaches_a_steady_state(int number) =>
         SimWorld.Swarm((ulong)(7_000 + number), faults: FaultPlan.None, zones: 3).Run(Duration.Seconds(60)).RequireSuccess();
 
     // Goal: servers of a newer version that join the old ones take over, and the old ones lose their votes.
@@ -64,7 +64,7 @@ public sealed class PolicyWorldTests
 
     // Goal: new servers stay out until they are admitted, and at least one server must be left to form the cluster.
     [Fact]
-    public void Newcomers_stay_out_until_they_are_let_in()
+    public void Newcomers_stay_out_until_they_are_admitted()
     {
         SimWorld world = new(7_101, 4, new SimOptions { Newcomers = 1 });
         world.Restart(3);
@@ -75,7 +75,7 @@ public sealed class PolicyWorldTests
     // Goal: if operators remove the old servers after an upgrade, they wait until autopilot allows it, and the cluster
     // works without those servers.
     [Fact]
-    public void Old_servers_are_taken_away_when_the_upgrade_is_done()
+    public void Old_servers_are_shut_down_when_the_upgrade_is_done()
     {
         using StringWriter trace = new();
         SimWorld world = SimWorld.Swarm(7_207, faults: FaultPlan.None, zones: 2);
@@ -86,7 +86,7 @@ public sealed class PolicyWorldTests
 
     // Goal: if a whole zone fails, a server of another zone takes over its vote, and loses it when the zone returns.
     [Fact]
-    public void A_lost_zone_is_stood_in_for()
+    public void A_lost_zone_gets_a_substitute_voter()
     {
         SimWorld world = new(7_102, 5, new SimOptions
         {
@@ -103,7 +103,7 @@ public sealed class PolicyWorldTests
 
     // Goal: the zones of a scenario can be parsed back from its text, with or without a swarm.
     [Fact]
-    public void A_scenario_says_how_many_zones()
+    public void A_scenario_sets_the_number_of_zones()
     {
         SimScenario scenario = SimScenario.Parse("seed 5\nswarm\nzones 2\nfor 5s\n");
         Assert.Equal(2, scenario.Zones);

@@ -15,7 +15,7 @@ public sealed class RecordedHistoryTests
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
-    public void What_the_oracle_lets_pass_the_search_does(ulong seed)
+    public void The_search_accepts_what_the_oracle_accepts(ulong seed)
     {
         Recorder recorder = Record(seed);
         Assert.True(HistorySearch.Judge(new TallyModel(), recorder.History()).IsLinearizable);
@@ -25,7 +25,7 @@ public sealed class RecordedHistoryTests
     // Goal: if a caller gets an earlier caller's reply and the search finds no valid order, the checker reports a
     // violation, too. An aborted search decides nothing.
     [Fact]
-    public void What_the_search_objects_to_the_oracle_does()
+    public void The_oracle_rejects_what_the_search_rejects()
     {
         Recorder recorder = Record(4);
         int[] queries = [.. recorder.Answers.Where(i => recorder.Reply(i) is QueryReply)];

@@ -25,7 +25,7 @@ public sealed class RequestSizeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void No_request_is_large_enough_to_end_a_server(bool asksLeader)
+    public void No_request_is_large_enough_to_crash_a_server(bool asksLeader)
     {
         SimWorld world = new(seed: 1);
         world.RunFor(Duration.Seconds(5));

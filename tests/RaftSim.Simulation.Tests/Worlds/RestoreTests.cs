@@ -8,7 +8,7 @@ public sealed class RestoreTests
 {
     // Goal: if the caller disconnects during a restore, the log can still be compacted later.
     [Fact]
-    public void A_restore_without_a_caller_is_dropped_and_snapshots_go_on()
+    public void A_restore_without_a_caller_is_dropped_and_snapshots_continue()
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions
         {
@@ -50,7 +50,7 @@ public sealed class RestoreTests
         Assert.IsType<CommandReply>(check.Reply);
     }
 
-    // Goal: a follower cannot tell a lost last step from a long check. It replies when the leader drops the idle restore.
+    // Goal: a follower cannot distinguish a lost last step from a long check. It replies when the leader drops the idle restore.
     [Fact]
     public void A_lost_last_step_is_answered_when_the_restore_is_dropped()
     {

@@ -31,7 +31,7 @@ public sealed partial class RunPageTests
 
     // Goal: no text of a run can end the block of data, whatever characters it contains.
     [Fact]
-    public void Words_of_a_run_do_not_end_its_data()
+    public void Text_in_a_run_cannot_break_out_of_the_data_block()
     {
         const string Words = "</script><script>alert(\"1\" & '2')</script>\\ \u2028 \u00e9 \ud83d\ude00\n";
         SimWorld world = new(seed: 21) { Record = new RunRecord() };
@@ -45,7 +45,7 @@ public sealed partial class RunPageTests
 
     // Goal: every control has a name for screen readers.
     [Fact]
-    public void Whatever_can_be_used_has_a_name()
+    public void Every_control_has_an_accessible_name()
     {
         string page = Write(out _);
         Assert.All(Button().Matches(page), button => Assert.True(
@@ -59,7 +59,7 @@ public sealed partial class RunPageTests
 
     // Goal: the page contains every element that the script looks up by its id.
     [Fact]
-    public void Every_part_that_the_script_asks_for_is_there()
+    public void Every_element_that_the_script_uses_exists()
     {
         string page = Write(out _);
         string[] asked = [.. Asked().Matches(page).Select(match => match.Groups["id"].Value).Distinct(StringComparer.Ordinal)];
@@ -92,7 +92,7 @@ public sealed partial class RunPageTests
     [Theory]
     [InlineData("States", typeof(LaneState))]
     [InlineData("Outcomes", typeof(RequestOutcome))]
-    public void Every_state_has_a_word(string list, Type states)
+    public void Every_state_has_a_label(string list, Type states)
     {
         string words = Regex.Match(Write(out _), $@"const {list} = \[(?<words>[^\]]*)\];", RegexOptions.None, Patience)
             .Groups["words"].Value;

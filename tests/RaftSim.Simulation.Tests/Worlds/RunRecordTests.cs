@@ -11,7 +11,7 @@ public sealed class RunRecordTests
 {
     // Goal: the record contains every role and term of a server, and its final state.
     [Fact]
-    public void Every_change_of_a_lane_is_taken_down()
+    public void Every_change_of_a_lane_is_recorded()
     {
         SimWorld world = new(seed: 11, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -34,7 +34,7 @@ public sealed class RunRecordTests
 
     // Goal: a record that starts late contains the state of each server at that time.
     [Fact]
-    public void A_record_that_begins_late_begins_with_how_servers_stand()
+    public void A_record_that_begins_late_starts_with_the_status_of_each_server()
     {
         SimWorld world = new(seed: 12, servers: 3);
         int leader = world.AwaitLeader();
@@ -65,7 +65,7 @@ public sealed class RunRecordTests
 
     // Goal: the record contains every message with its times, as many as were sent and delivered, and the cause of each loss.
     [Fact]
-    public void The_fate_of_every_message_is_taken_down()
+    public void The_fate_of_every_message_is_recorded()
     {
         SimWorld world = new(seed: 14, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -85,9 +85,9 @@ public sealed class RunRecordTests
         string[] whys = [.. Column(messages, "why").Select(place => TextAt(run, place))];
         Assert.Equal(world.Network.Sent, fates.Length);
         Assert.Equal(world.Network.Delivered + world.Network.CopiesDelivered, Enumerable.Range(0, fates.Length)
-            .Count(i => fates[i] == "arrives" || whys[i] == "finds nobody"));
+            .Count(i => fates[i] == "arrives" || whys[i] == "is lost: the receiver is down"));
         Assert.All(
-            (string[])["is lost: the link is cut", "is lost: the rule has it", "finds nobody"],
+            (string[])["is lost: the link is cut", "is lost: a rule drops it", "is lost: the receiver is down"],
             why => Assert.Contains(why, whys));
         Assert.All(Enumerable.Range(0, fates.Length), i => Assert.Equal(fates[i] == "lost", whys[i].Length > 0));
         Assert.All(
@@ -97,7 +97,7 @@ public sealed class RunRecordTests
 
     // Goal: the record contains the fields of an Append.
     [Fact]
-    public void A_message_is_taken_down_with_its_fields()
+    public void A_message_is_recorded_with_its_fields()
     {
         SimWorld world = new(seed: 15, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -127,7 +127,7 @@ public sealed class RunRecordTests
     // Goal: the record contains each request with its server, its outcome and the time of the reply. The outcome can be
     // acknowledged, refused, or lost with the server.
     [Fact]
-    public void Requests_are_taken_down_with_what_became_of_them()
+    public void Requests_are_recorded_with_their_outcomes()
     {
         SimWorld world = new(seed: 16, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -151,7 +151,7 @@ public sealed class RunRecordTests
     // Goal: the record contains the actions of scripts, the events of servers, the pauses, and the end of the faults. A
     // crash also ends a pause.
     [Fact]
-    public void Words_pauses_and_the_end_of_faults_are_taken_down()
+    public void Notes_pauses_and_the_end_of_faults_are_recorded()
     {
         SimWorld world = new(seed: 17, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -175,7 +175,7 @@ public sealed class RunRecordTests
 
     // Goal: the record contains each strike of a fault with its name, and links its consequences to it. The run does not change.
     [Fact]
-    public void Strikes_are_taken_down_with_what_they_do_and_change_nothing()
+    public void Strikes_are_recorded_with_their_effects_and_change_nothing()
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Partition, FaultKind.Crash, FaultKind.Pause, FaultKind.Drop);
         UInt128 without = SimWorld.Swarm(3, 3, plan, zones: 0).Run(Duration.Seconds(20)).TraceHash;
@@ -202,7 +202,7 @@ public sealed class RunRecordTests
     // Goal: the record contains health, failure tolerance, votes and removals as the leader sees them, and also the
     // times without a leader.
     [Fact]
-    public void Health_and_membership_are_taken_down()
+    public void Health_and_membership_are_recorded()
     {
         SimWorld world = new(seed: 18, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -229,7 +229,7 @@ public sealed class RunRecordTests
 
     // Goal: the record shows when a server applied an entry, and which request the entry belongs to.
     [Fact]
-    public void What_servers_apply_is_taken_down()
+    public void Applied_entries_are_recorded()
     {
         SimWorld world = new(seed: 19, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -270,7 +270,7 @@ public sealed class RunRecordTests
 
     // Goal: the record contains a violation with its checker, time and explanation.
     [Fact]
-    public void A_broken_promise_is_taken_down()
+    public void A_violation_is_recorded()
     {
         SimWorld world = SimScenario.Parse("seed 1\nfor 3s\nat 2s expect voters 5\n").World();
         world.Record = new RunRecord();
@@ -284,7 +284,7 @@ public sealed class RunRecordTests
     // Goal: if a run is too long, the record keeps its last part, and the page stays below its limit. Each server
     // starts there with the state that it had at that time.
     [Fact]
-    public void Of_a_long_run_the_beginning_is_left_out()
+    public void The_beginning_of_a_long_run_is_omitted()
     {
         SimWorld whole = SimWorld.Swarm(5, 3, FaultPlan.None, zones: 0);
         whole.Record = new RunRecord();

@@ -36,7 +36,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
 
     // Goal: no sequence of actions breaks a promise, and the cluster always recovers (dissertation §3.2, §3.6).
     [Fact]
-    public void No_schedule_breaks_a_promise()
+    public void No_schedule_causes_a_violation()
     {
         List<SimulationResult> results = [];
         Prop.ForAll(Arb.From(Schedules, Shrink), schedule => results.Add(schedule.Play()))
@@ -57,7 +57,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
     // Goal: a defect is found and reduced to a short schedule, and the message shows how to reproduce it. This proves
     // that the test can fail.
     [Fact]
-    public void A_defect_is_found_shrunk_and_told_with_a_replay_command()
+    public void A_defect_is_found_shrunk_and_reported_with_a_replay_command()
     {
         // Every second machine counts the third command wrong. A few steps are enough to show this, but most schedules have more.
         int made = 0;

@@ -27,7 +27,7 @@ public sealed class SessionTests
     // Goal: if the leader is lost before it completes a command, the server that got the request continues with the
     // next leader. The caller gets its result long before the deadline, and not an unknown outcome.
     [Fact]
-    public void A_server_repeats_by_itself_when_the_leader_is_lost()
+    public void A_server_retries_automatically_when_the_leader_is_lost()
     {
         SimWorld world = new(seed: 32, servers: 5);
         int leader = world.AwaitLeader();
@@ -47,7 +47,7 @@ public sealed class SessionTests
     // Goal: if a leader is deposed, the next one applies the commands of its callers. They are sent all at once, not
     // one by one as their places in the log are taken.
     [Fact]
-    public void A_deposed_leader_goes_on_with_the_next_one()
+    public void A_deposed_leader_continues_with_the_next_one()
     {
         SimWorld world = new(seed: 33, servers: 5);
         int leader = world.AwaitLeader();
@@ -71,7 +71,7 @@ public sealed class SessionTests
     // Goal: a command that was already sent to a leader waits for the next one until its deadline, even if that takes
     // longer than an unsent command may wait.
     [Fact]
-    public void What_was_sent_before_waits_for_a_leader_until_its_deadline()
+    public void A_command_that_was_already_sent_waits_for_a_leader_until_its_deadline()
     {
         SimWorld world = new(seed: 44);
         int leader = world.AwaitLeader();
@@ -110,7 +110,7 @@ public sealed class SessionTests
     // Goal: a session's command that may have been applied is never reported as refused. If the server stays isolated,
     // the caller gets an unknown outcome.
     [Fact]
-    public void What_was_sent_before_is_not_called_refused()
+    public void A_command_that_was_already_sent_is_not_reported_as_refused()
     {
         SimWorld world = new(seed: 34);
         int leader = world.AwaitLeader();
@@ -244,7 +244,7 @@ public sealed class SessionTests
 
     // Goal: a command that waits for an election is proposed only once, even if it arrives in the same step as the election.
     [Fact]
-    public void What_waits_for_an_election_is_proposed_once()
+    public void A_command_that_waits_for_an_election_is_proposed_once()
     {
         for (ulong seed = 100; seed < 120; seed++)
         {
@@ -274,7 +274,7 @@ public sealed class SessionTests
 
     // Goal: if a leader is too busy for a session's command, the command is sent again only occasionally, until there is room.
     [Fact]
-    public void A_busy_leader_is_not_pressed()
+    public void A_busy_leader_is_not_flooded_with_retries()
     {
         SimWorld world = new(seed: 60, servers: 3, new SimOptions { ApplyMean = Duration.Seconds(2) });
         int leader = world.AwaitLeader();
@@ -303,7 +303,7 @@ public sealed class SessionTests
     // Goal: a leader is deposed while it handles a forwarded command, and later leads again. It then accepts the
     // command again, although it still waits for the first attempt.
     [Fact]
-    public void A_leader_that_comes_back_is_asked_anew()
+    public void A_leader_that_returns_gets_the_command_again()
     {
         SimWorld world = new(seed: 42, servers: 5);
         int first = world.AwaitLeader();
@@ -331,7 +331,7 @@ public sealed class SessionTests
     // Goal: a former leader that was restored from a snapshot cannot see which entry replaced its command, so it sends
     // the command again.
     [Fact]
-    public void A_command_under_a_snapshot_is_asked_again()
+    public void A_command_that_a_snapshot_covers_is_sent_again()
     {
         SimWorld world = new(seed: 43, options: new SimOptions
         {
@@ -357,7 +357,7 @@ public sealed class SessionTests
 
     // Goal: invalid numbers and lifetimes of sessions are refused with the value and the rule.
     [Fact]
-    public void What_breaks_a_rule_is_refused_by_name()
+    public void An_invalid_value_is_refused_with_its_name()
     {
         SimWorld world = new(seed: 38);
         int leader = world.AwaitLeader();

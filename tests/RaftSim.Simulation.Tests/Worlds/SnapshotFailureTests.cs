@@ -56,7 +56,7 @@ public sealed class SnapshotFailureTests
     // Goal: a state machine may report a violation like a checker, even during a snapshot. The violation is not hidden,
     // and names the state machine.
     [Fact]
-    public void An_objection_in_a_snapshot_ends_the_run()
+    public void A_violation_in_a_snapshot_ends_the_run()
     {
         SimWorld world = WorldOf(new Listener(), _ => throw new ViolationException("ledger", "a page is missing"));
 

@@ -8,7 +8,7 @@ public sealed class StatsRoundTests
 {
     // Goal: a reply that a leader requested before a restart does not count as a reply to a later request (decision 5).
     [Fact]
-    public void Two_lives_of_a_server_number_their_rounds_differently()
+    public void Two_incarnations_of_a_server_number_their_rounds_differently()
     {
         Rounds rounds = new();
         SimWorld world = new(seed: 21, servers: 3, new SimOptions { Checkers = [rounds] });

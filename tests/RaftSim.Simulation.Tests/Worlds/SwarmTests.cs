@@ -16,7 +16,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     // Goal: no seed in the range breaks a promise. Every kind of fault strikes and much work is done, so the success is
     // meaningful.
     [Fact]
-    public void A_range_of_seeds_keeps_every_promise_under_every_fault()
+    public void A_range_of_seeds_has_no_violation_under_every_fault()
     {
         long[] faults = new long[FaultCounts.Kinds.Length];
         int acknowledged = 0;
@@ -71,7 +71,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     // Goal: if the news of an election is delayed, there are two leaders at once. A server that is isolated while it
     // tries to take over also returns with a newer term than the leader's.
     [Fact]
-    public void Where_news_comes_late_there_are_two_leaders()
+    public void Delayed_messages_lead_to_two_leaders()
     {
         StatesReached reached = default;
         for (ulong seed = 2_030; !(reached.Contains(SimState.TwoLeaders) && reached.Contains(SimState.TransferGivenUp)); seed++)
@@ -84,7 +84,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
     // Goal: if a fault was requested by name but could not strike, the run fails instead of passing without a test.
     [Fact]
-    public void A_fault_that_was_asked_for_and_never_struck_fails_the_run()
+    public void A_requested_fault_that_never_occurs_fails_the_run()
     {
         SimulationResult result =
             SimWorld.Swarm(2_010, servers: 1, FaultPlan.Of(FaultKind.Crash, FaultKind.Bridge)).Run(Duration.Seconds(20));
@@ -94,7 +94,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
     // Goal: a fault that is requested by name strikes even if the other faults leave hardly any opportunity.
     [Fact]
-    public void What_was_asked_for_strikes_although_others_leave_hardly_a_moment()
+    public void A_requested_fault_occurs_even_when_other_faults_leave_little_time()
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Crash, FaultKind.Leave, FaultKind.ForceLeave);
         SimulationResult result = SimWorld.Swarm(5_003, servers: 6, plan).Run(Duration.Seconds(60)).RequireSuccess();
@@ -104,7 +104,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     // Goal: the properties of a world are described completely, and equally before and after the run, including the
     // frequency of each fault.
     [Fact]
-    public void A_world_tells_what_it_is_made_of_before_it_runs()
+    public void A_world_describes_its_setup_before_it_runs()
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Drop, FaultKind.Delay, FaultKind.Crash, FaultKind.Drift, FaultKind.Skew);
         LinkOptions seen = LinkOptions.Calm;
@@ -125,7 +125,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
     // Goal: the worlds of a swarm have between a few and most kinds of faults, and exactly those that the plan selects.
     [Fact]
-    public void Worlds_of_a_swarm_have_a_few_to_most_kinds()
+    public void Worlds_of_a_swarm_have_between_a_few_and_most_kinds_of_faults()
     {
         int[] counts = [.. Enumerable.Range(0, 200).Select(seed => FaultPlan.All.KindsOf((ulong)seed).Count)];
         Assert.Contains(counts, count => count <= 3);

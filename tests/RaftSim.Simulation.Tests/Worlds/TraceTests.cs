@@ -12,7 +12,7 @@ public sealed class TraceTests
     // Goal: the trace has a line for each lost or repeated message, with sender, receiver, kind and cause. The number
     // of lines matches the counters, and the run is the same without a trace.
     [Fact]
-    public void What_befalls_a_message_is_told_with_its_cause()
+    public void The_fate_of_a_message_is_traced_with_its_cause()
     {
         using StringWriter trace = new();
         SimWorld world = SimWorld.Swarm(32, 3, Plan, zones: 0);
@@ -21,15 +21,15 @@ public sealed class TraceTests
         Assert.Equal(SimWorld.Swarm(32, 3, Plan, zones: 0).Run(Duration.Seconds(30)).TraceHash, result.TraceHash);
 
         string text = trace.ToString();
-        Assert.Equal(result.Faults[FaultKind.Drop], Count("is lost by chance"));
-        Assert.Equal(result.Faults[FaultKind.Duplicate], Count("comes again"));
-        Assert.Equal(result.Faults[FaultKind.LateCopy], Count("comes again, late"));
+        Assert.Equal(result.Faults[FaultKind.Drop], Count("is dropped at random"));
+        Assert.Equal(result.Faults[FaultKind.Duplicate], Count("is duplicated"));
+        Assert.Equal(result.Faults[FaultKind.LateCopy], Count("is duplicated with a long delay"));
         Assert.InRange(result.Faults[FaultKind.CorruptFrame], 1, Count("arrives corrupt: the connection ends"));
         Assert.All(
             (string[])
             [
-                "is lost: the network is split", "is lost: the link is cut", "is lost: the link carries nothing in bulk",
-                "is lost: the network loses most", "is lost: its connection has ended", "finds nobody",
+                "is lost: the network is partitioned", "is lost: the link is cut", "is lost: the link blocks bulk traffic",
+                "is lost: a burst of packet loss", "is lost: its connection has ended", "is lost: the receiver is down",
             ],
             fate => Assert.True(Count(fate) > 0, $"no message {fate}"));
 

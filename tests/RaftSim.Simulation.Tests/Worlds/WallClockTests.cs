@@ -27,7 +27,7 @@ public sealed class WallClockTests
 
     // Goal: a leader that corrects its times although its clock has not jumped is detected.
     [Fact]
-    public void A_server_that_does_not_follow_its_wall_clock_is_seen()
+    public void A_server_that_does_not_follow_its_wall_clock_is_detected()
     {
         SimWorld world = new(seed: 662);
         int leader = world.AwaitLeader();

@@ -49,8 +49,8 @@ function build(form) {
   }
   const save = make("button", { id: "save", type: "submit", className: "main", textContent: "Save" });
   const undo = make("button", { id: "undo", type: "button", textContent: "Undo" });
-  const told = make("p", { id: "settings-told", className: "told", role: "status" });
-  form.append(told, make("div", { className: "bar" }, save, undo));
+  const result = make("p", { id: "settings-result", className: "result", role: "status" });
+  form.append(result, make("div", { className: "bar" }, save, undo));
   undo.addEventListener("click", () => {
     load(known);
     tell("");
@@ -82,8 +82,8 @@ function update() {
 }
 
 const tell = (text, isError = false) => {
-  say(byId("settings-told"), text);
-  byId("settings-told").classList.toggle("error", isError);
+  say(byId("settings-result"), text);
+  byId("settings-result").classList.toggle("error", isError);
 };
 
 function submit() {

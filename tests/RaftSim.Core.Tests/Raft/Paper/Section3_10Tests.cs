@@ -48,7 +48,7 @@ public sealed class Section3_10Tests
 
     // Goal: during a transfer a leader accepts nothing that would keep the target from catching up. §3.10, step 1.
     [Fact]
-    public void Nothing_is_taken_during_a_transfer()
+    public void No_proposal_is_accepted_during_a_transfer()
     {
         var cluster = new TestCluster(voters: 3, nonVoters: 1);
         TestServer leader = cluster.Elect(1);
@@ -86,7 +86,7 @@ public sealed class Section3_10Tests
     // Goal: a lost message does not end a transfer. The leader repeats it when the target next answers a heartbeat.
     // §3.10.
     [Fact]
-    public void The_target_is_told_again_when_the_message_was_lost()
+    public void TimeoutNow_is_sent_again_when_it_was_lost()
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);
@@ -101,7 +101,7 @@ public sealed class Section3_10Tests
     // Goal: late heartbeats of the old leader do not stop the target. In hashicorp/raft and in canonical/raft issue 203
     // they did, because the target began with a pre-vote.
     [Fact]
-    public void A_late_heartbeat_does_not_turn_the_target_back()
+    public void A_late_heartbeat_does_not_stop_the_campaign_of_the_target()
     {
         TestServer server = Lone.Follower(terms: [2], term: 2);
         server.Step(Lone.Heartbeat(2, 2));
@@ -131,7 +131,7 @@ public sealed class Section3_10Tests
     // Goal: servers that still hear from the leader vote only in an election that the leader itself has requested.
     // §4.2.3.
     [Fact]
-    public void Only_an_election_that_the_leader_asked_for_gets_votes_while_it_lives()
+    public void While_the_leader_is_alive_only_an_election_that_it_requested_gets_votes()
     {
         TestServer server = Lone.Follower(terms: [2], term: 2);
         server.Step(Lone.Heartbeat(2, 2));
@@ -166,7 +166,7 @@ public sealed class Section3_10Tests
 
     // Goal: a refused transfer returns the reason and starts nothing. §3.10.
     [Fact]
-    public void A_transfer_that_cannot_be_is_refused()
+    public void An_impossible_transfer_is_refused()
     {
         var cluster = new TestCluster(voters: 2, nonVoters: 1);
         TestServer leader = cluster.Elect(1);
@@ -183,7 +183,7 @@ public sealed class Section3_10Tests
 
     // Goal: if no target is named, the leader chooses the reachable voter with the longest log. §3.10.
     [Fact]
-    public void Without_a_name_the_voter_with_most_of_the_log_takes_over()
+    public void Without_a_target_the_voter_with_the_longest_log_takes_over()
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);

@@ -10,7 +10,7 @@ public sealed class Section3_3Tests
     // Goal: a server that sees a larger term adopts it, and a candidate or leader becomes a follower. §3.3.
     [Theory]
     [MemberData(nameof(Roles))]
-    public void A_newer_term_makes_everybody_a_follower_of_it(RaftRole role)
+    public void A_newer_term_makes_every_server_a_follower(RaftRole role)
     {
         TestServer server = In(role);
 
@@ -62,7 +62,7 @@ public sealed class Section3_3Tests
     // Goal: a server sends no message with a new term before that term is durable. §3.3 with figure 3.1, persistent
     // state.
     [Fact]
-    public void A_learned_term_is_told_only_when_it_is_durable()
+    public void A_new_term_is_sent_only_when_it_is_durable()
     {
         TestServer server = Lone.Follower();
 

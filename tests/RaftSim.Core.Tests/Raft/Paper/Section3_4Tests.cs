@@ -240,7 +240,7 @@ public sealed class Section3_4Tests
 
     // Goal: a server ignores a second leader of the same term, because there cannot be two. Figure 3.2.
     [Fact]
-    public void A_second_leader_of_the_same_term_is_not_believed()
+    public void A_second_leader_of_the_same_term_is_ignored()
     {
         TestServer follower = Lone.Follower();
         follower.Step(Lone.Heartbeat(2, 1));

@@ -205,7 +205,7 @@ public sealed class Section3_5Tests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Lost_messages_are_made_up_for_after_heartbeats(bool loseRequests)
+    public void Lost_messages_are_sent_again_after_heartbeats(bool loseRequests)
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);
@@ -273,7 +273,7 @@ public sealed class Section3_5Tests
 
     // Goal: only the leader accepts proposals. Other servers refuse them and name the leader if they know it. §3.5.
     [Fact]
-    public void Only_the_leader_takes_proposals()
+    public void Only_the_leader_accepts_proposals()
     {
         TestServer server = Lone.Follower();
         Assert.Equal(new ProposeOutcome(ProposeResult.NotLeader, default, new Term(1), default), server.Propose(1));

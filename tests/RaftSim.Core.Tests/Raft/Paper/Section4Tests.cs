@@ -24,7 +24,7 @@ public sealed class Section4Tests
 
     // Goal: a second change must wait until the first is committed. §4.1.
     [Fact]
-    public void Only_one_change_is_under_way_at_a_time()
+    public void Only_one_change_is_in_progress_at_a_time()
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);
@@ -234,7 +234,7 @@ public sealed class Section4Tests
     // Goal: a removed server no longer receives messages from the leader. Its requests for votes fail and do not
     // disturb the cluster. §4.2.3.
     [Fact]
-    public void A_removed_server_does_not_disturb()
+    public void A_removed_server_does_not_disrupt_the_cluster()
     {
         var cluster = new TestCluster(4);
         TestServer leader = cluster.Elect(1);

@@ -29,7 +29,7 @@ public sealed class Section5Tests
     // snapshot could outlive the term, and after a crash a deposed leader could overwrite entries that the snapshot
     // holds. §3.3, §5.1.
     [Fact]
-    public void Nothing_is_handed_out_on_the_word_of_a_leader_whose_term_is_not_durable()
+    public void No_entry_is_applied_before_the_term_of_the_leader_is_durable()
     {
         TestServer server = Lone.Follower(configure: o => o with { TrailingEntries = 10 });
         server.Step(Lone.Append(2, 2, 1, 1, 0, 2));
@@ -63,7 +63,7 @@ public sealed class Section5Tests
 
     // Goal: a server drops the log before a snapshot, except for some entries that it keeps for servers that lag. §5.1.
     [Fact]
-    public void The_log_in_front_of_a_snapshot_is_dropped()
+    public void The_log_before_a_snapshot_is_dropped()
     {
         TestCluster cluster = Compacted(trailing: 3, commands: 20, out TestServer leader);
         ulong last = leader.Status.LastIndex.Value;
@@ -175,7 +175,7 @@ public sealed class Section5Tests
     // Goal: if an Append begins before the start of the log, the follower ignores the part that it no longer has and
     // handles the rest. §5.1.
     [Fact]
-    public void An_append_from_before_the_start_is_cut_to_what_is_news()
+    public void An_append_that_begins_before_the_log_is_trimmed_to_its_new_entries()
     {
         TestServer server = Lone.Follower(configure: o => o with { TrailingEntries = 0 });
         server.Step(Lone.Append(2, 2, 1, 1, 4, 2, 2, 2));

@@ -64,7 +64,7 @@ public sealed class Section6_2Tests
     // Goal: a leader that can send but not receive is replaced, although its followers still hear from it. If it
     // stayed, they would refuse all other candidates forever. §6.2, §4.2.3.
     [Fact]
-    public void A_leader_that_hears_nobody_is_replaced()
+    public void A_leader_that_receives_no_messages_is_replaced()
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);
@@ -80,7 +80,7 @@ public sealed class Section6_2Tests
     // Goal: a leader steps down if its disk hangs while the other servers continue to write. Not in the paper;
     // hashicorp/raft issue 503.
     [Fact]
-    public void A_leader_whose_disk_hangs_steps_down()
+    public void A_leader_with_a_hung_disk_steps_down()
     {
         TestServer leader = Lone.Leader();
         leader.Propose(1);
@@ -101,7 +101,7 @@ public sealed class Section6_2Tests
     // of its log. This happens when the majority waits for a server that needs a snapshot, which the leader cannot
     // send. Not in the paper; seed 5031637 of three servers.
     [Fact]
-    public void A_leader_whose_disk_hangs_makes_way_for_a_voter_that_has_written_more()
+    public void A_leader_with_a_hung_disk_yields_to_a_voter_that_has_written_more()
     {
         TestServer leader = Lone.Leader();
         leader.Propose(1);
@@ -119,7 +119,7 @@ public sealed class Section6_2Tests
 
     // Goal: a leader does not step down in favour of a new server without a vote.
     [Fact]
-    public void A_leader_does_not_make_way_for_a_server_without_a_vote()
+    public void A_leader_does_not_yield_to_a_non_voter()
     {
         TestServer leader = Lone.Leader();
         leader.Step(Lone.AppendReply(2, 2, 2));
@@ -140,7 +140,7 @@ public sealed class Section6_2Tests
 
     // Goal: a leader stays if all disks are slow, because no other server would do better.
     [Fact]
-    public void A_leader_whose_disk_is_as_slow_as_the_others_stays()
+    public void A_leader_stays_if_its_disk_is_no_slower_than_the_others()
     {
         TestServer leader = Lone.Leader();
         leader.Propose(1);

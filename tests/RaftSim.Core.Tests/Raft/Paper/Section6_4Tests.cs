@@ -47,7 +47,7 @@ public sealed class Section6_4Tests
 
     // Goal: if a round is lost, the next regular heartbeat replaces it.
     [Fact]
-    public void A_lost_round_is_made_up_for_by_the_next_heartbeat()
+    public void The_next_heartbeat_replaces_a_lost_round()
     {
         var cluster = new TestCluster(3);
         TestServer leader = cluster.Elect(1);

@@ -129,7 +129,7 @@ public sealed class Section6_4_1PromiseTests
     // Goal: a non-voter keeps the promise as well, because it votes for any candidate that considers it a voter.
     // §4.2.2, §6.4.1.
     [Fact]
-    public void Who_does_not_vote_keeps_the_promise()
+    public void A_non_voter_keeps_the_promise()
     {
         var cluster = new TestCluster(voters: 2, nonVoters: 1, configure: WithLeases);
         cluster.Elect(1);

@@ -45,7 +45,7 @@ public sealed class Section6_4_1Tests
     [InlineData(DriftPpm, 904_760_904)]
     [InlineData(RaftOptions.ClockDriftPpmDefault, 818_180_818)]
     [InlineData(RaftOptions.ClockDriftPpmLimit, 666_665_666)]
-    public void The_lease_counts_from_when_the_round_left(int driftPpm, long nanos)
+    public void The_lease_starts_when_the_round_is_sent(int driftPpm, long nanos)
     {
         TestServer leader = ReadyLeader(driftPpm: driftPpm);
         ulong round = Beat(leader);
@@ -72,9 +72,9 @@ public sealed class Section6_4_1Tests
     }
 
     // Goal: an answer to a later round also counts for the earlier round that is still open. The lease then begins with
-    // the earlier one, so it claims no more than the leader knows, and the next round extends it. §6.4.1.
+    // the earlier one, so it claims only what the leader knows, and the next round extends it. §6.4.1.
     [Fact]
-    public void A_later_round_stands_for_the_one_before_it()
+    public void A_later_round_also_confirms_the_previous_one()
     {
         TestServer leader = ReadyLeader();
         Beat(leader);
@@ -136,7 +136,7 @@ public sealed class Section6_4_1Tests
 
     // Goal: a single voter needs no other server for its lease either.
     [Fact]
-    public void A_single_voter_has_its_lease_from_itself()
+    public void A_single_voter_needs_no_round_for_its_lease()
     {
         var cluster = new TestCluster(voters: 1, nonVoters: 1, configure: WithLeases);
         TestServer leader = cluster.Elect(1);
@@ -148,7 +148,7 @@ public sealed class Section6_4_1Tests
     // Goal: the target of a transfer can be elected at any time after it was asked to campaign. From then on the leader
     // has no lease until the end of the term, even if the transfer is abandoned. §3.10, §6.4.1; etcd-io/raft issue 99.
     [Fact]
-    public void A_leader_that_has_sent_its_successor_off_has_no_lease_in_this_term()
+    public void A_leader_that_has_sent_TimeoutNow_has_no_lease_in_this_term()
     {
         TestServer leader = ReadyLeader();
         Answer(leader, 2, Beat(leader));
@@ -167,7 +167,7 @@ public sealed class Section6_4_1Tests
     // Goal: the lease is suspended while the target of a transfer catches up. If the transfer is abandoned before the
     // target was asked to campaign, the lease is valid again, because nothing can have broken it. §3.10, §6.4.1.
     [Fact]
-    public void A_transfer_that_never_sent_its_target_off_only_suspends_the_lease()
+    public void A_transfer_that_never_sent_TimeoutNow_only_suspends_the_lease()
     {
         TestServer leader = ReadyLeader();
         leader.Node.TransferLeadership(TestCluster.Id(3), leader.Now);
@@ -214,7 +214,7 @@ public sealed class Section6_4_1Tests
     // Goal: a leader that is no longer a voter counts only the others, and has no lease once it has stepped down.
     // §4.2.2, §6.4.1.
     [Fact]
-    public void A_leader_that_votes_no_more_counts_the_others_alone()
+    public void A_demoted_leader_counts_only_the_other_voters()
     {
         TestServer leader = ReadyLeader(voters: 4);
         Assert.True(leader.Change(ConfigurationChangeKind.Remove, leader.Id).IsAccepted);

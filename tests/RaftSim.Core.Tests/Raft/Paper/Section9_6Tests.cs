@@ -60,7 +60,7 @@ public sealed class Section9_6Tests
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void A_leader_that_has_ended_is_replaced_soon(int voters)
+    public void A_leader_that_has_exited_is_replaced_quickly(int voters)
     {
         TestCluster cluster = WithoutLeader(voters);
         cluster.Run(TestCluster.HeartbeatInterval * 4);
@@ -69,7 +69,7 @@ public sealed class Section9_6Tests
 
     // Goal: if both remaining servers campaign at the same moment and split the votes, they soon try again. §3.4.
     [Fact]
-    public void Split_votes_after_the_end_of_a_leader_cost_little()
+    public void Split_votes_after_a_leader_exits_cost_little_time()
     {
         TestCluster cluster = WithoutLeader(voters: 3);
         MonoTime both = MonoTime.Max(cluster[2].Node.NextDeadline, cluster[3].Node.NextDeadline);
@@ -85,7 +85,7 @@ public sealed class Section9_6Tests
 
     // Goal: a wrong report deposes no leader that the others hear, and the server soon follows it again. §9.6.
     [Fact]
-    public void A_living_leader_stays_when_one_server_believes_that_it_has_ended()
+    public void A_live_leader_stays_when_one_server_believes_that_it_has_exited()
     {
         TestCluster cluster = new(voters: 3);
         cluster.Elect(1);
@@ -139,7 +139,7 @@ public sealed class Section9_6Tests
 
     // Goal: answering a pre-vote changes nothing either, so a server can grant it to several candidates. §9.6.
     [Fact]
-    public void A_pre_vote_is_granted_without_a_trace()
+    public void Granting_a_pre_vote_changes_no_state()
     {
         TestServer server = Lone.Follower();
         RaftStatus before = server.Status;
@@ -228,7 +228,7 @@ public sealed class Section9_6Tests
     // Goal: a leader that asks for votes no longer leads. Voters that followed it refuse neither it nor other
     // candidates for that reason. hashicorp/raft issue 606.
     [Fact]
-    public void The_former_leader_is_not_refused_for_being_believed_in()
+    public void A_follower_grants_a_pre_vote_to_its_own_former_leader()
     {
         TestServer server = Lone.Follower();
         server.Step(Lone.Heartbeat(2, 1));

@@ -122,7 +122,7 @@ public sealed class PolicyTextTests
     [Theory]
     [InlineData("\n")]
     [InlineData("\r\n")]
-    public void Policies_mean_what_they_mean_to_Nomad(string lineBreak) => Assert.All(Cases, one =>
+    public void Policies_have_the_same_meaning_as_in_Nomad(string lineBreak) => Assert.All(Cases, one =>
     {
         string text = one.Text.ReplaceLineEndings(lineBreak);
         Assert.Equal(one.Verdict, Refusal(() => PolicyText.Read(text)) is null ? LettersOf(PolicyText.Read(text)) : "400");
@@ -162,7 +162,7 @@ public sealed class PolicyTextTests
 
     // Goal: an attribute that version 0.1 skipped grants nothing after the upgrade, and the log says so.
     [Fact]
-    public void An_old_policy_of_the_settings_gains_no_right()
+    public void An_old_policy_in_the_settings_gains_no_permission()
     {
         AccessOptions options = new();
         options.Policies["board"] = "operator { policy = \"read\" Capabilities = [\"snapshot-save\"] }";

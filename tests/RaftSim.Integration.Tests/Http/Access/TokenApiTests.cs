@@ -12,7 +12,7 @@ public sealed class TokenApiTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_token_is_changed_and_not_doubled(bool isInPath)
+    public async Task A_token_is_updated_and_not_duplicated(bool isInPath)
     {
         await using GuardedApi api = await AloneAsync();
         await api.PutPolicyAsync("ops");
@@ -52,7 +52,7 @@ public sealed class TokenApiTests
 
     // Goal: a client token reads itself and its policies, and nothing else. An expired or unknown token reads nothing.
     [Fact]
-    public async Task Each_caller_reads_what_is_its_own()
+    public async Task Each_caller_can_read_its_own_token_and_policies()
     {
         await using GuardedApi api = await AloneAsync();
         await api.PutPolicyAsync("ops");
@@ -142,7 +142,7 @@ public sealed class TokenApiTests
 
     // Goal: creating and using a token reads the same few records, however many tokens exist.
     [Fact]
-    public async Task The_work_for_a_token_does_not_grow()
+    public async Task The_cost_of_a_token_lookup_does_not_grow()
     {
         int records = 0;
         await using GuardedApi api = await AloneAsync(server => new WatchedServer(server, (_, reply) =>

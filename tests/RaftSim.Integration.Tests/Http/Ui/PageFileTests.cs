@@ -41,7 +41,7 @@ public sealed partial class PageFileTests
 
     // Goal: no text of a server can become markup, and no other host is asked for anything.
     [Fact]
-    public async Task The_scripts_make_no_markup_of_texts()
+    public async Task The_scripts_never_interpret_text_as_markup()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         foreach (string name in new[] { "main.js", "dom.js", "servers.js", "past.js", "settings.js", "lab.js", "question.js" })

@@ -13,7 +13,7 @@ public sealed class PageStateTests
 
     // Goal: the page gets the leader, the voters, the health of each server, and the settings as the API has them.
     [Fact]
-    public async Task The_present_is_told()
+    public async Task The_page_receives_the_current_state()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Servers = 3 });
         JsonNode now = (await ReadAsync(api))["Now"]!;
@@ -25,7 +25,7 @@ public sealed class PageStateTests
 
     // Goal: without a leader the page learns since when, and how old the rest is. Both stay while time passes.
     [Fact]
-    public async Task A_lost_leader_is_told_with_its_time()
+    public async Task A_lost_leader_is_reported_with_its_time()
     {
         PageClock clock = new();
         SwitchedOperator cluster = new();
@@ -46,7 +46,7 @@ public sealed class PageStateTests
 
     // Goal: a page that is opened later shows what happened before it was.
     [Fact]
-    public async Task The_past_is_there_when_the_page_is_opened()
+    public async Task The_history_is_available_when_the_page_is_opened()
     {
         PageClock clock = new();
         SwitchedOperator cluster = new();
@@ -68,7 +68,7 @@ public sealed class PageStateTests
 
     // Goal: an open page is sent what is new each second, and a closed one costs next to nothing.
     [Fact]
-    public async Task An_open_page_is_told_each_second()
+    public async Task An_open_page_is_updated_every_second()
     {
         PageClock clock = new();
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator(), _ => { }, clock);
@@ -85,7 +85,7 @@ public sealed class PageStateTests
 
     // Goal: only a token with the right reads the state, and the page learns what it allows.
     [Fact]
-    public async Task The_page_is_told_what_its_token_allows()
+    public async Task The_page_receives_the_permissions_of_its_token()
     {
         AccessToken token = new() { Secret = Secret, Policies = { "read" } };
         FakeOperator cluster = new();
@@ -129,7 +129,7 @@ public sealed class PageStateTests
     // Goal: with each engine a live cluster shows its leader through every server, and goes on when it is killed.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_killed_leader_is_seen_by_the_others(string engine)
+    public async Task The_other_servers_report_a_killed_leader(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);

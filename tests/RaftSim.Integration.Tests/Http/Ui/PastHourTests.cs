@@ -10,7 +10,7 @@ public sealed class PastHourTests
 
     // Goal: only changes are noted, so that a calm day takes no memory.
     [Fact]
-    public void A_state_that_lasts_is_noted_once()
+    public void An_unchanged_state_is_recorded_once()
     {
         PastHour past = new();
         past.Add(new PastState(1, PastState.Led, 1, true));
@@ -21,7 +21,7 @@ public sealed class PastHourTests
 
     // Goal: the state in which the hour began is kept, whatever its age; everything else that is older is forgotten.
     [Fact]
-    public void What_is_older_than_an_hour_is_forgotten()
+    public void History_older_than_an_hour_is_dropped()
     {
         PastHour past = new();
         past.Add(new PastState(0, PastState.Led, 2));
@@ -36,7 +36,7 @@ public sealed class PastHourTests
 
     // Goal: a cluster that is never at rest cannot fill the memory.
     [Fact]
-    public void A_restless_hour_is_bounded()
+    public void The_history_of_a_busy_hour_is_bounded()
     {
         PastHour past = new();
         for (int i = 0; i < 5_000; i++)
