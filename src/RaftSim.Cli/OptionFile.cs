@@ -37,8 +37,9 @@ internal static class OptionFile
             : e.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
 
         // This message of .NET quotes the rest of the file, which may have secrets.
-        cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal) ? "A "
-            + "string must be in quotes." : cause;
+        cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal)
+            ? "A string must be in quotes."
+            : cause;
         return string.Create(CultureInfo.InvariantCulture, $"{cause} Line {line + 1}, column {column + 1}.");
     }
 }

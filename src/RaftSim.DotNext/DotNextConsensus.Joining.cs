@@ -48,7 +48,7 @@ internal sealed partial class DotNextConsensus
         switch (message.Kind)
         {
             case RaftMessageKind.Heartbeat:
-                TakeCall(message);
+                HandleCall(message);
                 break;
             case RaftMessageKind.HeartbeatReply:
                 _firstAnswers?.Add(message.Disk);
@@ -109,7 +109,7 @@ internal sealed partial class DotNextConsensus
         return _settledIndex > _firstIndex ? new(_settledIndex, default, EntryKind.Configuration, _settled.Payload) : null;
     }
 
-    private void TakeCall(in RaftMessage call)
+    private void HandleCall(in RaftMessage call)
     {
         if (call.Term != Term.Zero && !(call.Term < _leaderCall?.Term))
         {
@@ -118,7 +118,7 @@ internal sealed partial class DotNextConsensus
 
         if (_node is { IsStarted: true })
         {
-            TakeMembers(_node, call);
+            AdoptMembers(_node, call);
             _messages.Add(new()
             {
                 Kind = RaftMessageKind.HeartbeatReply, From = _start.Id, To = call.From, Term = call.Term, Disk = call.Disk,
@@ -133,7 +133,7 @@ internal sealed partial class DotNextConsensus
     // DotNext learns of a new member only from a leader, and refuses its requests for votes until then. If that member has
     // the longest log, no server could be elected. The newer members are safe to use: their entry is committed, so every
     // majority of them has a server with that entry, which votes for no shorter log.
-    private void TakeMembers(DotNextNode node, in RaftMessage call)
+    private void AdoptMembers(DotNextNode node, in RaftMessage call)
     {
         long version = (long)call.Commit.Value;
         if (_leadership is null && version > node.Members.Version && call.Entries.Span is [_, { } members]

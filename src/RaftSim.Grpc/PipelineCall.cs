@@ -56,7 +56,7 @@ internal sealed class PipelineCall
     /// Parses and starts the requests of a <see cref="RequestBatch"/>, one after another as there is room. Returns when the
     /// next batch may be read, with the reply to a request that was denied, if any.
     /// </summary>
-    public async Task<ErrorReply?> TakeAsync(byte[] batch, AccessRights rights)
+    public async Task<ErrorReply?> StartBatchAsync(byte[] batch, AccessRights rights)
     {
         _denial = null;
         using CodedInputStream input = new(batch);

@@ -44,7 +44,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         try
         {
             RpcException? refusal =
-                await TakeAllAsync(batches, call, context.GetHttpContext(), reading.Token).ConfigureAwait(false);
+                await ReadBatchesAsync(batches, call, context.GetHttpContext(), reading.Token).ConfigureAwait(false);
             await call.WhenAnsweredAsync().ConfigureAwait(false);
             context.Status = refusal?.Status ?? Status.DefaultSuccess;
         }
@@ -57,7 +57,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
     }
 
     // Returns why a batch was refused. The requests before it still get their replies.
-    private async Task<RpcException?> TakeAllAsync(
+    private async Task<RpcException?> ReadBatchesAsync(
         IAsyncStreamReader<byte[]> batches, PipelineCall call, HttpContext http, CancellationToken reading)
     {
         CallBody body = http.Features.GetRequiredFeature<CallBody>();
@@ -69,7 +69,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
 
                 // Tokens expire, so the rights are determined again for each batch.
                 AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
-                guard.LogDenial(http, await call.TakeAsync(batches.Current, rights).ConfigureAwait(false));
+                guard.LogDenial(http, await call.StartBatchAsync(batches.Current, rights).ConfigureAwait(false));
                 body.Release();
             }
 

@@ -39,7 +39,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
         _lines = new PinnedLines(display);
         _subscription = run.Cluster.Subscribe((_, _) => _changes.Writer.TryWrite(true));
         _timer = _time.CreateTimer(_ => _changes.Writer.TryWrite(true), null, TimeSpan.Zero, _lookInterval);
-        _working = Task.WhenAll(FollowAsync(), TakeKeysAsync(terminal.Keys!()));
+        _working = Task.WhenAll(FollowAsync(), ReadKeysAsync(terminal.Keys!()));
     }
 
     /// <summary>Leaves the terminal as it was.</summary>
@@ -93,17 +93,17 @@ internal sealed class ClusterKeys : IAsyncDisposable
         }
     }
 
-    private async Task TakeKeysAsync(ChannelReader<char> keys)
+    private async Task ReadKeysAsync(ChannelReader<char> keys)
     {
         await foreach (char key in keys.ReadAllAsync(_ending.Token))
         {
             _notice = "";
-            Take(char.ToLowerInvariant(key));
+            HandleKey(char.ToLowerInvariant(key));
             Show();
         }
     }
 
-    private void Take(char key)
+    private void HandleKey(char key)
     {
         IReadOnlyList<LocalServer> servers = _run.Lab.Servers;
         if (key is >= '1' and <= '9')

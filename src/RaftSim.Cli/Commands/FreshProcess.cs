@@ -24,7 +24,7 @@ internal static class FreshProcess
         {
             if (Run(request.Describe(failure.Seed).Split(' '), silence, time) is not (int exit, string last))
             {
-                return $"NOT REPRODUCED in a fresh process, which printed nothing for {silence}: this is "
+                return $"NOT REPRODUCED in a fresh process, which printed nothing for {silence.TotalSeconds:0}s: this is "
                     + "also a bug in the simulator";
             }
 

@@ -209,7 +209,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
         {
             try
             {
-                Take(RunSeed?.Invoke(worker, seed) ?? worker.Run(request, seed));
+                AddResult(RunSeed?.Invoke(worker, seed) ?? worker.Run(request, seed));
             }
             catch (Exception e)
             {
@@ -236,7 +236,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
         }
     }
 
-    private void Take(SimulationResult result)
+    private void AddResult(SimulationResult result)
     {
         lock (_lock)
         {

@@ -65,5 +65,5 @@ internal sealed class SeedWorker(TimeProvider time)
     /// <summary>Reports that the world in progress hangs.</summary>
     public void TellHang(string replay, Terminal terminal) => VerdictText.Print(terminal, string.Create(
         CultureInfo.InvariantCulture,
-        $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangsAfter}\nreplay: {replay}"));
+        $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangsAfter.TotalSeconds:0}s\nreplay: {replay}"));
 }

@@ -67,8 +67,7 @@ internal static class WhatIfCommand
     /// <summary>Makes it.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new("what-if", "Shows what would happen to a cluster if servers failed, settings changed and so "
-            + "on.\n\n"
+        Command command = new("what-if", "Shows what would happen to a cluster if servers failed or settings changed.\n\n"
             + "Runs the question in the simulator with 200 seeds, and reports the most common outcome and the worst one.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"

@@ -9,8 +9,8 @@ internal static class ExplanationText
     public static void Print(ExplanationView view, Terminal terminal)
     {
         TextWriter output = terminal.Out;
-        output.WriteLine(view.StateTime is { } state ? $"Last health check: {Span(state, view.Time)} ago." : "Last "
-            + "health check: none yet.");
+        string checkedAt = view.StateTime is { } state ? $"{Span(state, view.Time)} ago" : "none yet";
+        output.WriteLine($"Last health check: {checkedAt}.");
         if (view.NextRound is { } round)
         {
             output.WriteLine($"Next round of actions: in {Span(view.Time, round)}.");

@@ -78,7 +78,7 @@ public sealed partial class RaftNode
         while (last < _log.LastIndex)
         {
             ReadOnlyMemory<LogEntry> slice = _log.Slice(last.Next, _log.LastIndex);
-            int fitting = TakeWithin(slice.Span, ref bytesLeft, isFirst: count == 0);
+            int fitting = CountWithin(slice.Span, ref bytesLeft, isFirst: count == 0);
             if (fitting == 0)
             {
                 break;
@@ -100,7 +100,7 @@ public sealed partial class RaftNode
         };
     }
 
-    private static int TakeWithin(ReadOnlySpan<LogEntry> entries, ref long bytesLeft, bool isFirst)
+    private static int CountWithin(ReadOnlySpan<LogEntry> entries, ref long bytesLeft, bool isFirst)
     {
         for (int i = 0; i < entries.Length; i++)
         {

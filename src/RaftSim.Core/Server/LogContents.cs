@@ -90,7 +90,7 @@ public sealed class LogContents
 
         for (int i = 0; i < log.Entries.Count && contents.Problem is null; i++)
         {
-            contents.Take(log.Entries[i], isInSnapshot: log.Entries[i].Index <= snapshot.Index);
+            contents.Add(log.Entries[i], isInSnapshot: log.Entries[i].Index <= snapshot.Index);
         }
 
         return contents;
@@ -107,7 +107,7 @@ public sealed class LogContents
         return at < (ulong)log.Entries.Count && log.Entries[(int)at].Term == last.Term;
     }
 
-    private void Take(in LogEntry entry, bool isInSnapshot)
+    private void Add(in LogEntry entry, bool isInSnapshot)
     {
         if (entry.Term == Term.Zero || entry.Term < LastTerm)
         {

@@ -45,7 +45,7 @@ internal sealed class LogRestore(LogIndex name, Term term)
         {
             case RestoreVerb.Write:
                 _written++;
-                payload = Take(payload);
+                payload = Consume(payload);
                 return true;
             case RestoreVerb.Verify:
                 return Manifest is not null;
@@ -58,14 +58,14 @@ internal sealed class LogRestore(LogIndex name, Term term)
         }
     }
 
-    private ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> content)
+    private ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> content)
     {
         if (Problem is not null)
         {
             return default;
         }
 
-        content = content[_prefix.Take(content.Span)..];
+        content = content[_prefix.Consume(content.Span)..];
         Problem = _prefix.Broken;
         if (Manifest is null && _prefix.IsWhole)
         {

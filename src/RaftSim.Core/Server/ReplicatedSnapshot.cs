@@ -49,7 +49,7 @@ public sealed class ReplicatedRestore : ISnapshotSink
     /// <inheritdoc/>
     public void Write(ReadOnlySpan<byte> bytes)
     {
-        bytes = bytes[_prefix.Take(bytes)..];
+        bytes = bytes[_prefix.Consume(bytes)..];
         if (_prefix.Broken is { } problem)
         {
             throw new InvariantException(problem);

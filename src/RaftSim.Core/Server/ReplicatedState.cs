@@ -77,7 +77,7 @@ public sealed class ReplicatedState
                 entry = default;
                 return Cluster.Records.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept;
             case RestoreCommand restore:
-                return Take(restore, index, term, out entry);
+                return ApplyRestore(restore, index, term, out entry);
             default:
                 throw new InvariantException($"entry {index} holds the unknown command {command?.GetType().Name}");
         }
@@ -123,7 +123,7 @@ public sealed class ReplicatedState
         return isDropped;
     }
 
-    private CommandEffect Take(RestoreCommand command, LogIndex index, Term term, out AppliedEntry entry)
+    private CommandEffect ApplyRestore(RestoreCommand command, LogIndex index, Term term, out AppliedEntry entry)
     {
         entry = default;
         ReadOnlyMemory<byte> payload = command.Payload;

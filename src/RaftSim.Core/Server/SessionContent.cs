@@ -65,11 +65,11 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
     {
         while (!_hasAll && bytes.Length > 0)
         {
-            bytes = bytes[_part.Take(bytes)..];
+            bytes = bytes[_part.Consume(bytes)..];
             Invariant.Require(_part.Broken is null, "a session in a snapshot must have a length");
             if (_part.IsWhole)
             {
-                TakePart();
+                ReadPart();
             }
         }
 
@@ -96,7 +96,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
 
     private static SnapshotPrefix NewPart() => new("session", Array.MaxLength - SnapshotPrefix.LengthBytes);
 
-    private void TakePart()
+    private void ReadPart()
     {
         _hasAll = _part.Bytes.IsEmpty;
         Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax,

@@ -36,7 +36,7 @@ public sealed class SessionMachine(IStateMachine machine)
             return Restore(entry, entry.Restore.Verb);
         }
 
-        if (entry.Session is not null && _sessions.Take(entry.Index, entry.Session) is { } known)
+        if (entry.Session is not null && _sessions.Apply(entry.Index, entry.Session) is { } known)
         {
             return known;
         }
@@ -105,8 +105,8 @@ public sealed class SessionMachine(IStateMachine machine)
                 TakeRestore()?.Dispose();
                 break;
             case RestoreVerb.Commit:
-                Invariant.Require(_restoreProblem is null && _restoring is not null, _restoreProblem ?? "a "
-                    + "restore must be in progress");
+                Invariant.Require(
+                    _restoreProblem is null && _restoring is not null, _restoreProblem ?? "a restore must be in progress");
                 _restoring.Commit();
                 TakeRestore()!.Dispose();
                 break;

@@ -44,7 +44,7 @@ internal sealed class SessionTable
     /// Handles an entry that concerns a session. Returns null if its command must be applied; <see cref="Remember"/>
     /// must then be called with the answer. Otherwise returns the final result of the entry.
     /// </summary>
-    public ApplyResult? Take(LogIndex index, SessionUse use)
+    public ApplyResult? Apply(LogIndex index, SessionUse use)
     {
         Expire(use.ClusterTime);
         if (use.Verb == SessionVerb.Open)

@@ -39,7 +39,7 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     public ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> content)
     {
         Length += content.Length;
-        content = content[_prefix.Take(content.Span)..];
+        content = content[_prefix.Consume(content.Span)..];
         if (Manifest is null && _prefix.IsWhole)
         {
             Manifest = SnapshotMap.Decode(_prefix.Bytes);

@@ -96,7 +96,7 @@ public sealed class LogReader
         }
 
         _snapshotFile = SnapshotFormat.Latest(files);
-        if (!_chain.TakeNames(files) || _chain.Count == 0)
+        if (!_chain.AcceptNames(files) || _chain.Count == 0)
         {
             End(_chain.Damage);
             return;
@@ -107,7 +107,7 @@ public sealed class LogReader
 
     private void Sized(long length)
     {
-        if (!_chain.TakeLength(length))
+        if (!_chain.AcceptLength(length))
         {
             End(_chain.Damage);
             return;
@@ -127,7 +127,7 @@ public sealed class LogReader
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _length);
         ulong first = _chain.Replay.NextOrdinal;
         FileId file = _chain.File;
-        bool isGood = _chain.TakeSegment(
+        bool isGood = _chain.AcceptSegment(
             bytes, read, out _, out SegmentEnd end, offset => _places.Add(file, offset, _chain.Replay));
         if (!isGood)
         {
@@ -186,7 +186,7 @@ public sealed class LogReader
         _chunk++;
         _bytesRead += length;
         _content += length - SnapshotFormat.ChunkHeaderBytes;
-        _manifest.Take(_bytes.AsSpan(SnapshotFormat.ChunkHeaderBytes, length - SnapshotFormat.ChunkHeaderBytes));
+        _manifest.Consume(_bytes.AsSpan(SnapshotFormat.ChunkHeaderBytes, length - SnapshotFormat.ChunkHeaderBytes));
         if (!isLast)
         {
             ReadSnapshotAt(SnapshotFormat.OffsetOf(header.Snapshot, _chunk), ChunkBytesOf(header));

@@ -44,7 +44,7 @@ internal sealed class SegmentChain(ServerId requested = default)
     internal bool IsLast => _at == _numbers.Count - 1;
 
     /// <summary>Takes the names of the files; returns false if the log is refused.</summary>
-    internal bool TakeNames(ReadOnlySpan<FileId> files)
+    internal bool AcceptNames(ReadOnlySpan<FileId> files)
     {
         foreach (FileId file in files)
         {
@@ -76,14 +76,14 @@ internal sealed class SegmentChain(ServerId requested = default)
     }
 
     /// <summary>Takes the length of the current segment; returns false if the log is refused.</summary>
-    internal bool TakeLength(long length) =>
+    internal bool AcceptLength(long length) =>
         length <= Array.MaxLength || Refuse(File, 0, $"a length of {length} bytes is too large for a segment");
 
     /// <summary>
     /// Takes the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if the log
     /// is refused. Calls <paramref name="applied"/> with the offset of each valid frame after applying it.
     /// </summary>
-    internal bool TakeSegment(
+    internal bool AcceptSegment(
         ReadOnlySpan<byte> bytes, long read, out SegmentHeader header, out SegmentEnd end, Action<int>? applied = null)
     {
         header = default;

@@ -41,7 +41,7 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
     /// Takes the part of the next content that belongs to the prefix, or all of it if the prefix is damaged. Returns
     /// how many bytes were taken.
     /// </summary>
-    internal int Take(ReadOnlySpan<byte> content)
+    internal int Consume(ReadOnlySpan<byte> content)
     {
         int taken = 0;
         while (!IsWhole && Broken is null && taken < content.Length)

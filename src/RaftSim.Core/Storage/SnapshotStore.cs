@@ -215,7 +215,7 @@ public sealed class SnapshotStore
         }
         else
         {
-            Take(operation, completion, isOfWriting);
+            HandleCompletion(operation, completion, isOfWriting);
         }
     }
 
@@ -231,7 +231,7 @@ public sealed class SnapshotStore
         _ => false,
     };
 
-    private void Take(in Operation operation, in DiskCompletion completion, bool isOfWriting)
+    private void HandleCompletion(in Operation operation, in DiskCompletion completion, bool isOfWriting)
     {
         switch (operation.Context.Purpose)
         {
@@ -239,7 +239,7 @@ public sealed class SnapshotStore
                 Listed(completion.Files.Span);
                 break;
             case Purpose.Head:
-                TakeHead(operation.Context.Buffer, completion.Length);
+                HandleHeader(operation.Context.Buffer, completion.Length);
                 break;
             case Purpose.Chunk when isOfWriting && _isLastWritten:
                 _isRenaming = true;
@@ -256,7 +256,7 @@ public sealed class SnapshotStore
                 Publish();
                 break;
             case Purpose.Read:
-                TakeChunk(operation.Context, completion.Length);
+                HandleChunk(operation.Context, completion.Length);
                 break;
         }
     }
@@ -287,7 +287,7 @@ public sealed class SnapshotStore
         Submit(new(Purpose.Head, buffer: buffer), DiskOpKind.Read, _currentFile, buffer: buffer);
     }
 
-    private void TakeHead(byte[] buffer, long length)
+    private void HandleHeader(byte[] buffer, long length)
     {
         string? broken = SnapshotFormat.ReadHeader(buffer.AsSpan(0, (int)length), out SnapshotHeader header);
         broken ??= SnapshotFormat.Misplaced(header, _currentFile, _server, _identity);
@@ -319,7 +319,7 @@ public sealed class SnapshotStore
         _events.Enqueue(new(SnapshotStoreEventKind.Finished));
     }
 
-    private void TakeChunk(in Context context, long length)
+    private void HandleChunk(in Context context, long length)
     {
         byte[] buffer = context.Buffer;
         string? broken = SnapshotFormat.CheckChunk(

@@ -55,7 +55,7 @@ public sealed partial class WriteAheadLog
         }
 
         _chain = new(_options.RequestedId);
-        if (!_chain.TakeNames(files))
+        if (!_chain.AcceptNames(files))
         {
             Refuse();
             return;
@@ -81,7 +81,7 @@ public sealed partial class WriteAheadLog
 
     private void Sized(long length)
     {
-        if (!_chain.TakeLength(length))
+        if (!_chain.AcceptLength(length))
         {
             Refuse();
             return;
@@ -99,7 +99,7 @@ public sealed partial class WriteAheadLog
 
     private void ReadSegment(long length)
     {
-        bool isGood = _chain.TakeSegment(
+        bool isGood = _chain.AcceptSegment(
             _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end);
         Id = _chain.Id;
         Disk = _chain.Disk;

@@ -259,7 +259,7 @@ public sealed partial class WriteAheadLog
             NoteSpaceBack();
         }
 
-        Take(operation.Purpose, completion);
+        HandleCompletion(operation.Purpose, completion);
         RepeatRefused();
         Advance();
     }
@@ -267,7 +267,7 @@ public sealed partial class WriteAheadLog
     /// <summary>Takes the next event; returns false if there is none.</summary>
     public bool TryTakeEvent(out WriteAheadLogEvent walEvent) => _events.TryDequeue(out walEvent);
 
-    private void Take(Purpose purpose, in DiskCompletion completion)
+    private void HandleCompletion(Purpose purpose, in DiskCompletion completion)
     {
         switch (purpose)
         {

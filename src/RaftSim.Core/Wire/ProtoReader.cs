@@ -68,7 +68,7 @@ internal ref struct ProtoReader
     public ulong Fixed()
     {
         Expect(WireType.Fixed64);
-        int start = Take(sizeof(ulong));
+        int start = Advance(sizeof(ulong));
         return BinaryPrimitives.ReadUInt64LittleEndian(_bytes[start..]);
     }
 
@@ -121,7 +121,7 @@ internal ref struct ProtoReader
             Fail("a length exceeds the end of the message");
         }
 
-        int start = Take((int)length);
+        int start = Advance((int)length);
         return start.._at;
     }
 
@@ -134,13 +134,13 @@ internal ref struct ProtoReader
                 _ = Varint();
                 break;
             case WireType.Fixed64:
-                _ = Take(sizeof(ulong));
+                _ = Advance(sizeof(ulong));
                 break;
             case WireType.Bytes:
                 _ = Bytes();
                 break;
             case WireType.Fixed32:
-                _ = Take(sizeof(uint));
+                _ = Advance(sizeof(uint));
                 break;
             default:
                 Fail("a field has an unknown type");
@@ -159,7 +159,7 @@ internal ref struct ProtoReader
         }
     }
 
-    private int Take(int count)
+    private int Advance(int count)
     {
         int start = _at;
         if (count > _bytes.Length - start)
@@ -181,7 +181,7 @@ internal ref struct ProtoReader
         ulong value = 0;
         for (int shift = 0; shift < 64; shift += 7)
         {
-            byte next = _bytes[Take(1)];
+            byte next = _bytes[Advance(1)];
             value |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {

@@ -41,11 +41,11 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
             return false;
         }
 
-        Name = Unquote(TakeValue());
+        Name = Unquote(ReadValue());
         SkipTo(out _);
         _position++;
         SkipTo(out _);
-        Value = TakeValue();
+        Value = ReadValue();
         return true;
     }
 
@@ -94,7 +94,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         next = _data[_position];
     }
 
-    private ReadOnlySpan<byte> TakeValue()
+    private ReadOnlySpan<byte> ReadValue()
     {
         int start = _position;
         int depth = 0;

@@ -165,7 +165,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
             && await explanation.ConfigureAwait(false) is AutopilotExplanationReply { Explanation: { } why })
         {
             _word = new(Milliseconds(time.GetUtcNow()), known, why);
-            _past.Take(why.Events, _word.ClockShift);
+            _past.Merge(why.Events, _word.ClockShift);
         }
     }
 

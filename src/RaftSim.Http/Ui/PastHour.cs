@@ -80,7 +80,7 @@ internal sealed class PastHour
     /// </summary>
     /// <param name="told">All events of the leader.</param>
     /// <param name="clockShift">What to add to its times, in milliseconds, to get those of this server.</param>
-    public void Take(IReadOnlyList<PastAutopilotEvent> told, long clockShift)
+    public void Merge(IReadOnlyList<PastAutopilotEvent> told, long clockShift)
     {
         if (_told.Count == told.Count && (told.Count == 0 || _told[^1] == told[^1]))
         {

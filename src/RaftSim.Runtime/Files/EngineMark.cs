@@ -54,7 +54,7 @@ internal static class EngineMark
     /// Marks a folder for an engine, or checks its mark. Throws <see cref="DataFolderException"/> when it belongs to another
     /// engine.
     /// </summary>
-    public static void Take(string folder, string engine)
+    public static void Claim(string folder, string engine)
     {
         string? found = Read(folder);
         bool isTaken = found is null && Directory.Exists(folder) && Directory.EnumerateFiles(folder, "log-*.seg").Any();

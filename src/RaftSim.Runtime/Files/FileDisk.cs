@@ -114,7 +114,7 @@ public sealed class FileDisk : IDisk, IDisposable
         try
         {
             PrivateFiles.CreateFolder(folder);
-            return FolderLock.TakeAlone(folder);
+            return FolderLock.LockExclusive(folder);
         }
         catch (IOException e) when (IsInUse(e))
         {

@@ -19,14 +19,14 @@ internal static partial class FolderLock
     public static bool Is(string file) => string.Equals(file, Name, StringComparison.Ordinal);
 
     /// <summary>Locks a folder for one server. Throws <see cref="IOException"/> when the lock cannot be taken.</summary>
-    public static SafeFileHandle TakeAlone(string folder) =>
+    public static SafeFileHandle LockExclusive(string folder) =>
         Lock(Exclusive, PrivateFiles.OpenHandle(Path.Combine(folder, Name), FileMode.OpenOrCreate, FileShare.None));
 
     /// <summary>
     /// Locks a folder against servers; <see langword="null"/> when it has no lock file, as can happen with a copied
     /// folder.
     /// </summary>
-    public static SafeFileHandle? TakeToRead(string folder)
+    public static SafeFileHandle? LockShared(string folder)
     {
         string path = Path.Combine(folder, Name);
         return File.Exists(path)

@@ -57,7 +57,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 
         try
         {
-            return FolderLock.TakeToRead(folder);
+            return FolderLock.LockShared(folder);
         }
         catch (IOException e) when (FileDisk.IsInUse(e))
         {

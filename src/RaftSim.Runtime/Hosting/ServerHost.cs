@@ -242,7 +242,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             throw new ServerFailedException(problem);
         }
 
-        (_transport, Address) = _parts.OpenTransport(TakeReceived);
+        (_transport, Address) = _parts.OpenTransport(HandleReceived);
         _disk = _parts.OpenDisk(completion =>
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_handlesAnywhere && _disk is FileDisk)));
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
@@ -292,7 +292,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private IStreamTransport? StreamsOf(ITransport? transport) =>
         transport is IStreamTransport streams && _parts.Link is { } link ? link.Over(streams) : transport as IStreamTransport;
 
-    private void TakeReceived(Envelope envelope)
+    private void HandleReceived(Envelope envelope)
     {
         if (_parts.Link is not { IsCut: true })
         {

@@ -90,7 +90,7 @@ internal sealed record ServerParts(
             return new FileDisk(folder, completed);
         }
 
-        EngineMark.Take(folder, options.Engine.Name);
+        EngineMark.Claim(folder, options.Engine.Name);
         return new FileDisk(Path.Combine(folder, "server"), completed);
     }
 }

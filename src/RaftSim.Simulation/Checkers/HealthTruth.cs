@@ -105,7 +105,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
             // Servers that left in an earlier step were certainly gone when the leader computed this state.
             AutopilotState? earlier = _runs[server]?.Remembered;
             NoteDepartures(server, status);
-            Take(server, state, earlier, status, log);
+            CheckState(server, state, earlier, status, log);
 
             // A server may leave in the step of the leader's first state, after that state was computed. There was no
             // run to record this in before, so check again.
@@ -173,7 +173,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         }
     }
 
-    private void Take(int server, AutopilotState state, AutopilotState? earlier, in RaftStatus status, ReplicaLog log)
+    private void CheckState(int server, AutopilotState state, AutopilotState? earlier, in RaftStatus status, ReplicaLog log)
     {
         Run? run = _runs[server];
         bool isKnown = run is not null && run.State.FirstStateTime == state.FirstStateTime;

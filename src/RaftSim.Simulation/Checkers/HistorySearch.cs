@@ -158,7 +158,7 @@ public static class HistorySearch
                         return new HistoryVerdict(IsDecided: true, stuck);
                     }
 
-                    last = TakeBack(out isChange);
+                    last = Backtrack(out isChange);
                 }
                 while (!isChange);
 
@@ -223,7 +223,7 @@ public static class HistorySearch
             return true;
         }
 
-        private int TakeBack(out bool isChange)
+        private int Backtrack(out bool isChange)
         {
             (int operation, TState before) = _order.Pop();
             isChange = !EqualityComparer<TState>.Default.Equals(before, _state);

@@ -36,7 +36,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         Promise promise = _promises[server];
         if (promise.IsLive)
         {
-            Take(promise, envelope, clock(server));
+            NoteMessage(promise, envelope, clock(server));
         }
         else
         {
@@ -44,7 +44,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         }
     }
 
-    private static void Take(Promise promise, in Envelope envelope, MonoTime at)
+    private static void NoteMessage(Promise promise, in Envelope envelope, MonoTime at)
     {
         if (!envelope.ToDisk.IsNone && envelope.ToDisk != promise.Disk)
         {
@@ -90,7 +90,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             promise.Start(observation, at);
             foreach (Envelope envelope in promise.Early)
             {
-                Take(promise, envelope, at);
+                NoteMessage(promise, envelope, at);
             }
 
             promise.Early.Clear();

@@ -106,9 +106,9 @@ public sealed partial class Refinement
         if (model.IsCalled is bool isCalled && isCalled != message.IsTransfer)
         {
             throw Broken(model, $"asks for votes in term {message.Term} as "
-                + (isCalled ? "a normal candidate, but the leader had asked it to "
-                    + "campaign" : "the target of a leadership transfer, but the leader had "
-                    + "not asked it to campaign"));
+                + (isCalled
+                    ? "a normal candidate, but the leader had asked it to campaign"
+                    : "the target of a leadership transfer, but the leader had not asked it to campaign"));
         }
     }
 

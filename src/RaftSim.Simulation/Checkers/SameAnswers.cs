@@ -145,8 +145,9 @@ internal sealed class SameAnswers(SimWorld world)
         }
 
         string restored = $"a state machine that is restored from a snapshot of index {index} answers";
-        string cause = isLate ? "; the snapshot includes commands that were applied after it was "
-            + "captured, but before it was read" : "";
+        string cause = isLate
+            ? "; the snapshot includes commands that were applied after it was captured, but before it was read"
+            : "";
         foreach (Question question in questions)
         {
             QueryResult answer = copy.Ask(question.Query);

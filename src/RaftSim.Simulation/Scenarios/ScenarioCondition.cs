@@ -95,8 +95,8 @@ internal sealed class ScenarioCondition(ScenarioWho who)
         return null;
     }
 
-    private static string? WhoLeads(SimWorld world) => world.Leader is int leader ? $"{world.NameOf(leader)} "
-        + "is the leader" : null;
+    private static string? WhoLeads(SimWorld world) =>
+        world.Leader is int leader ? $"{world.NameOf(leader)} is the leader" : null;
 
     private Problem? ByState(Func<SimWorld, AutopilotState, string?> whyNot) => As(world => (world.Leader, StateOf(world)) switch
     {

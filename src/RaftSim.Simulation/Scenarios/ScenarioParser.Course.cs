@@ -87,8 +87,8 @@ internal sealed partial class ScenarioParser
         names = isAboutAll ? [.. Enumerable.Range(0, Founders).Select(server => $"s{server}")] : names;
         if (words[0] is "name" && (names.Length > 1 || IsName(value)))
         {
-            return new(names.Length > 1 ? "a name must refer to one server: name NAME "
-                + "WHO" : $"'{value}' is already a name", value);
+            return new(
+                names.Length > 1 ? "a name must refer to one server: name NAME WHO" : $"'{value}' is already a name", value);
         }
 
         // A server can be named s1, for example. While lines assign names, numbers keep their original meaning.

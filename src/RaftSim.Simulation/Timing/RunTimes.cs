@@ -36,8 +36,8 @@ public sealed class RunTimes
 
     /// <summary>Returns a human-readable summary in two lines.</summary>
     public override string ToString() =>
-        $"commands: {Tell(Commands, " acknowledged")}\nfailovers: {Tell(Failovers, "")}; longest "
-        + $"standstill {Standstill.Rounded()}";
+        $"commands: {Tell(Commands, " acknowledged")}\n"
+        + $"failovers: {Tell(Failovers, "")}; longest standstill {Standstill.Rounded()}";
 
     private static string Tell(Spans spans, string what) =>
         spans.Count == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{spans.Count}{what}, {spans}");

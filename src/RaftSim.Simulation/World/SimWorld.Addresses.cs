@@ -137,7 +137,7 @@ public sealed partial class SimWorld
     {
         if (Leader is not int leader)
         {
-            TakeOffGone();
+            UnlistGoneServers();
             return;
         }
 
@@ -164,7 +164,7 @@ public sealed partial class SimWorld
 
     // Takes servers that are gone for good off the lists if there is no leader for a while. Another server may have moved away
     // from the address of such a one, and the others cannot know which of the two the list means.
-    private void TakeOffGone()
+    private void UnlistGoneServers()
     {
         if (!_hasMoved || !Array.Exists(_servers, IsListedThoughGone))
         {

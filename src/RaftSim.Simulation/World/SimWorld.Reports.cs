@@ -143,8 +143,9 @@ public sealed partial class SimWorld
             string.Create(culture, $"fault duration {FaultInjector.SpanOf(Seed, _plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
-            FaultInjector.IsReckless(Seed, _plan) ? "disk loss even while other servers "
-                + "seem dead" : "disk loss only within safe limits",
+            FaultInjector.IsReckless(Seed, _plan)
+                ? "disk loss even while other servers seem dead"
+                : "disk loss only within safe limits",
             string.Create(culture, $"a request every {_work.Gap.Rounded()} (per 1000 requests: {_work.ReadsPerMille} reads, "
                 + $"{_work.SessionsPerMille} in sessions), session clients: {_work.SessionClients}"));
     }

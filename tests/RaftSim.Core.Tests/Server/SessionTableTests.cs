@@ -101,7 +101,7 @@ public sealed class SessionTableTests
         Open(5);
         Assert.Null(Propose(6, 5, number: 1));
         Answer(6, 5, 1, 1);
-        _table.Take(new(7), new SessionUse(SessionVerb.Keep, new(new(5), 0, 2), Duration.Zero, Duration.Zero));
+        _table.Apply(new(7), new SessionUse(SessionVerb.Keep, new(new(5), 0, 2), Duration.Zero, Duration.Zero));
         Assert.Empty(_table.Capture()[0].Answers);
         Assert.Equal(ApplyOutcome.Forgotten, Propose(8, 5, number: 1)!.Value.Outcome);
     }
@@ -189,7 +189,7 @@ public sealed class SessionTableTests
                     new(new((ulong)(a >> 3) + 1), number, 1 + ((number - 1) * (uint)(c & 3) / 3)),
                     Duration.Seconds(1 + (b & 1)),
                     time);
-                ApplyResult? result = table.Take(new(index), use);
+                ApplyResult? result = table.Apply(new(index), use);
                 if (result is null)
                 {
                     table.Remember(new(index), use.Target, default);
@@ -276,14 +276,14 @@ public sealed class SessionTableTests
     }
 
     private ApplyResult Open(ulong index, Duration time = default) =>
-        _table.Take(new(index), new SessionUse(SessionVerb.Open, default, _minute, time))!.Value;
+        _table.Apply(new(index), new SessionUse(SessionVerb.Open, default, _minute, time))!.Value;
 
     private ApplyResult? Propose(ulong index, ulong session, ulong number, ulong? oldest = null, Duration time = default) =>
-        _table.Take(new(index), new SessionUse(
+        _table.Apply(new(index), new SessionUse(
             SessionVerb.Propose, new(new(session), number, oldest ?? number), Duration.Zero, time));
 
     private ApplyResult? Take(ulong index, SessionVerb verb, ulong session, Duration time) =>
-        _table.Take(new(index), new SessionUse(verb, new(new(session), 0, 0), Duration.Zero, time));
+        _table.Apply(new(index), new SessionUse(verb, new(new(session), 0, 0), Duration.Zero, time));
 
     private void Answer(ulong index, ulong session, ulong number, byte result) =>
         _table.Remember(new(index), new(new(session), number, number), new[] { result });

@@ -69,7 +69,7 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Null(LoneRun.Run(world, _ => Wait(world, isTold), "again", terminal));
         isTold.Set();
         Assert.Contains(
-            "FAILED after 0s: hangs: a step has not finished within 00:01:00\nreplay: again\n",
+            "FAILED after 0s: hangs: a step has not finished within 60s\nreplay: again\n",
             told.Text,
             StringComparison.Ordinal);
     }
@@ -171,7 +171,7 @@ public sealed class SimulateProgressTests : IDisposable
         SimulationRequest request = new(8, 8, 3, SimWorld.DurationMax, FaultPlan.All, null, null);
         string line = FreshProcess.Confirm(request, SimWorld.Swarm(8).Result, TimeSpan.Zero, TimeProvider.System);
         Assert.Equal(
-            "NOT REPRODUCED in a fresh process, which printed nothing for 00:00:00: this is also a bug in the simulator", line);
+            "NOT REPRODUCED in a fresh process, which printed nothing for 0s: this is also a bug in the simulator", line);
     }
 
     // Goal: help lists every fault, and shows no value for options that take none.

@@ -24,7 +24,7 @@ public sealed class PipelineMemoryTests : IDisposable
         PipelineCall call = new(new FakeOperator(), _caller, _memory, _ending);
         byte[] batch = [.. Enumerable.Range(0, 4 << 20).Select(static at => (byte)(at % 2 == 0 ? 0x0A : 0))];
         long before = GC.GetAllocatedBytesForCurrentThread();
-        Task taking = call.TakeAsync(batch, AccessRights.All);
+        Task taking = call.StartBatchAsync(batch, AccessRights.All);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, batch.Length);
         Assert.NotEqual(0, _memory.Requests.Held);
 
@@ -40,7 +40,7 @@ public sealed class PipelineMemoryTests : IDisposable
     {
         RaftSim.Server.QueryReply large = new(new(1), new byte[1_000_000]);
         PipelineCall call = new(new FakeOperator { Script = _ => large }, _caller, _memory, _ending);
-        await call.TakeAsync(Queries(100), AccessRights.All);
+        await call.StartBatchAsync(Queries(100), AccessRights.All);
         _caller.Reads.SetResult();
         await call.WhenAnsweredAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(67, _caller.Replies.Count(static reply => reply.Query is not null));
@@ -54,7 +54,7 @@ public sealed class PipelineMemoryTests : IDisposable
     {
         Assert.True(_memory.Requests.TryTake(64 << 20));
         FakeOperator server = new() { Script = _ => new RaftSim.Server.QueryReply(new(1), default) };
-        Task taking = new PipelineCall(server, _caller, _memory, _ending).TakeAsync(Queries(10), AccessRights.All);
+        Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), AccessRights.All);
         Assert.Single(server.Requests);
         _caller.Reads.SetResult();
         await taking.WaitAsync(Quick.SafetyNet);

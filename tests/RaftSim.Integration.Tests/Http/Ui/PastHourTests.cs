@@ -56,10 +56,10 @@ public sealed class PastHourTests
     public void Events_of_a_former_leader_are_kept()
     {
         PastHour past = new();
-        past.Take([Told(1, "a")], 0);
-        past.Take([Told(1, "a"), Told(2, "b")], 0);
-        past.Take([Told(5, "c")], 1_000);
-        past.Take([Told(5, "c"), Told(6, "d")], 1_000);
+        past.Merge([Told(1, "a")], 0);
+        past.Merge([Told(1, "a"), Told(2, "b")], 0);
+        past.Merge([Told(5, "c")], 1_000);
+        past.Merge([Told(5, "c"), Told(6, "d")], 1_000);
         Assert.Equal(["a", "b", "c", "d"], past.Events.Select(happened => happened.Text));
         Assert.Equal([1, 2, 1_005, 1_006], past.Events.Select(happened => happened.Time));
     }
