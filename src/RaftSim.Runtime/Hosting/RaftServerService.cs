@@ -158,9 +158,11 @@ public static class RaftServerExtensions
     /// <param name="section">The section that holds this server's settings and nothing else.</param>
     /// <param name="configure">Changes the settings after they are bound; <see langword="null"/> for no
     /// changes.</param>
+#pragma warning disable RS0027 // The longer overload has no optional parameter: a call is never ambiguous.
     public static IServiceCollection AddRaftServer(
         this IServiceCollection services, IConfiguration section, Action<RaftServerOptions>? configure = null) =>
         services.AddRaftServer(section, configure, exitOnUncaughtFailure: true);
+#pragma warning restore RS0027
 
     /// <summary>
     /// Adds one server with its settings from a configuration section, and lets the program decline the handler for

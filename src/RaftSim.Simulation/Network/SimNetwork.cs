@@ -9,6 +9,7 @@ namespace RaftSim.Simulation;
 /// its <see cref="Options"/> say, and it can be cut. What happens to the n-th message of a link depends only on the
 /// seed, the link and n. Without reordering, messages of one lane of a link arrive in order.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimNetwork
 {
     // As much as a real transport would queue for a peer that does not read.
