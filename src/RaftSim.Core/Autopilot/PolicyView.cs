@@ -41,7 +41,7 @@ internal sealed class PolicyView
     private PolicyView(
         AutopilotConfig config, IReadOnlyList<PolicyServer> servers, UpgradeVersion? target, UpgradeStart upgrade)
     {
-        Upgrade = StartOf(servers, upgrade, target);
+        Upgrade = UpgradeVoters.StartOf(upgrade, servers, target);
         Config = config;
         Servers = servers;
         Target = target;
@@ -69,33 +69,6 @@ internal sealed class PolicyView
         .Where(static server => server.Zone.Length > 0)
         .GroupBy(static server => server.Zone, StringComparer.Ordinal)
         .OrderBy(static zone => zone.Key, StringComparer.Ordinal);
-
-    // Every change of the configuration records the upgrade that it belongs to. So if no upgrade is recorded, or if no
-    // server is older than the recorded target, the voters are still those from when this upgrade began. Voters that
-    // were removed in the earlier upgrade and have not come back still count as missing.
-    private static UpgradeStart StartOf(IReadOnlyList<PolicyServer> servers, UpgradeStart noted, UpgradeVersion? target)
-    {
-        if (noted.Voters == 0)
-        {
-            return default;
-        }
-
-        // The recorded upgrade goes on while some servers are older than its target, and others may run it. If none does, the
-        // cluster has returned to older versions since. A server without a vote that this leader has not heard does not matter.
-        bool isNoted = !string.IsNullOrEmpty(noted.Version);
-        UpgradeVersion moved = UpgradeVersion.Parse(noted.Version ?? "");
-        if (isNoted && servers.Any(IsOlder) && servers.Any(server => !IsOlder(server) && (server.IsKnown || server.Votes)))
-        {
-            return noted;
-        }
-
-        int replicas = servers.Count(static server => server.Votes && server.IsReplica);
-        int voters = servers.Count(static server => server.Votes);
-        return new(
-            isNoted ? Math.Max(noted.Voters, voters - replicas) : Math.Max(1, noted.Voters - replicas), target?.Text ?? "");
-
-        bool IsOlder(PolicyServer server) => server.IsKnown && UpgradeVersion.Compare(server.Version, moved) < 0;
-    }
 
     public static PolicyView Of(AutopilotInputs inputs, AutopilotConfig config, AutopilotState state)
     {

@@ -28,7 +28,7 @@ internal sealed class UpgradePlan
         }
 
         _lack = WhatLacks();
-        _isShort = IsShort(_lack.Length > 0);
+        _isShort = UpgradeVoters.AreShort(view, _targets.Count(IsReady), couldTakeOver: _lack.Length == 0);
         _lack = _isShort ? "" : _lack;
         IEnumerable<PolicyServer> able = _isShort ? view.Eligible : NewSide();
         PolicyServer[] pool = [.. _lack.Length > 0 ? OldSide() : able];
@@ -54,7 +54,7 @@ internal sealed class UpgradePlan
             server.Id, EventAction.Demote, ReasonCode.UpgradeWaits, string.Create(
                 CultureInfo.InvariantCulture,
                 $"did not demote {server.Name}: servers that run {_view.Target} have replaced {_targets.Count(IsReady)} of "
-                    + $"{VotersNeeded} voters"))),
+                    + $"{UpgradeVoters.NeededToDemote(_view)} voters"))),
         UpgradeStatus.AwaitNewVoters => _targets
             .Where(server => server.IsCandidate && !Goal.Promote.Exists(change => change.Server.Id == server.Id))
             .Select(server => new AutopilotRefusal(server.Id, EventAction.Promote, ReasonCode.UpgradeWaits,
@@ -70,7 +70,7 @@ internal sealed class UpgradePlan
     {
         Status = Status,
         TargetVersion = _view.Target?.Text ?? "",
-        Start = _view.Servers.All(static server => server.IsTarget) ? default : _view.Upgrade,
+        Start = UpgradeVoters.InProgress(_view),
         Target = SideOf(_view.Servers.Where(static server => server.IsTarget)),
         Other = SideOf(_view.Servers.Where(static server => !server.IsTarget)),
         Zones =
@@ -93,17 +93,11 @@ internal sealed class UpgradePlan
         }
     }
 
-    // How many newer servers must be ready before older ones lose their votes.
-    private int VotersNeeded => Needed(_view.Upgrade.Voters);
-
-    // The last one of an even number of voters does not add to the failure tolerance, so it needs no replacement.
-    private static int Needed(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;
-
     // Returns why the newer servers cannot take over yet; empty if they can.
     private string WhatLacks()
     {
         int ready = _targets.Count(IsReady);
-        int needed = Math.Max(_others.Count(static server => server.Votes), Needed(PolicyView.ByZone(_others).Count()));
+        int needed = UpgradeVoters.NeededToPromote(_others);
         if (ready < needed && _targets.Count(static server => server.Votes) < needed)
         {
             return string.Create(
@@ -123,16 +117,6 @@ internal sealed class UpgradePlan
         return "";
     }
 
-    // MinQuorum or a setting may keep the vote of a server that is dead.
-    private bool AreVotersMissing =>
-        _view.Eligible.Count(static server => server is { Votes: true, IsAlive: true }) < _view.Upgrade.Voters;
-
-    // Whether servers are missing, for example because one was removed while it rebooted for the upgrade, or failed after
-    // it. Then every server that is there votes. If there are zones, each makes up for its own.
-    private bool IsShort(bool isLacking) => _view.Eligible.All(static server => server.Zone.Length == 0)
-        && _targets.Count(IsReady) < VotersNeeded
-        && (AreVotersMissing || (!isLacking && Array.Exists(_others, static server => server.Votes)));
-
     // While there are too few newer servers, those that already vote count as part of the old side. So do those of a zone
     // without a healthy older server, possible substitutes for a lost zone, and those without a zone while voters are missing.
     private IEnumerable<PolicyServer> OldSide()
@@ -140,7 +124,7 @@ internal sealed class UpgradePlan
         SortedSet<string> served = ZonesServedBy(_others);
         SortedSet<string> alive = ZonesServedBy(_view.Eligible);
         bool isZoneLost = PolicyView.ByZone(_view.Eligible).Any(zone => !alive.Contains(zone.Key));
-        bool areVotersMissing = AreVotersMissing;
+        bool areVotersMissing = UpgradeVoters.AreMissing(_view);
         return _view.Eligible.Where(server => !server.IsTarget || server.Votes
             || (server.Zone.Length > 0 ? isZoneLost || !served.Contains(server.Zone) : areVotersMissing));
     }

@@ -59,10 +59,10 @@ public readonly record struct ConfigurationChange(
     public bool MayReturn { get; init; }
 
     /// <summary>
-    /// For <see cref="ConfigurationChangeKind.Remove"/>: whether the server is a read replica. Nothing misses its vote, if it has
-    /// one.
+    /// For <see cref="ConfigurationChangeKind.Remove"/>: whether <see cref="AbsentServer.IsMissed"/> stays false even for a
+    /// voter. Autopilot decides this.
     /// </summary>
-    internal bool IsReplica { get; init; }
+    internal bool IsNotMissed { get; init; }
 
     /// <summary>
     /// For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the <see cref="ConfiguredServer.JoinedAs"/> of the new server.

@@ -30,7 +30,6 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
         ServerId self, Configuration configuration, LogPosition last, AutopilotConfig? settings, MonoTime now, WallTime wall)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        List<RaftServer> raftServers = [];
         SortedDictionary<ServerId, AutopilotServer> known = [];
         foreach (Member member in members.All)
         {
@@ -42,8 +41,6 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
 
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            raftServers.Add(new RaftServer(server.Id, server.Address,
-                server.Suffrage == Suffrage.Voter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter));
             known[server.Id] = Describe(
                 self,
                 server.Id,
@@ -57,8 +54,8 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
             Now = wall,
             FirstStateTime = wall,
             Config = settings,
-            RaftServers = raftServers,
-            Upgrade = configuration.Upgrade.Voters > 0 ? configuration.Upgrade : new(configuration.VoterCount, ""),
+            RaftServers = ServersOf(configuration),
+            Upgrade = UpgradeVoters.Read(configuration.Upgrade, configuration.VoterCount),
             KnownServers = [.. known.Values],
             Leader = self,
             IsLeader = true,
@@ -66,6 +63,19 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
             LastTerm = last.Term,
             ReconciliationEnabled = options.ReconciliationEnabled,
         };
+    }
+
+    /// <summary>Returns the servers of a configuration in the terms of autopilot.</summary>
+    internal static List<RaftServer> ServersOf(Configuration configuration)
+    {
+        List<RaftServer> servers = [];
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            servers.Add(new(
+                server.Id, server.Address, server.Suffrage == Suffrage.Voter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter));
+        }
+
+        return servers;
     }
 
     private AutopilotServer Describe(ServerId self, ServerId id, ServerAddress address, Member? member, bool isAlive)
