@@ -69,7 +69,7 @@ internal sealed class QuietView(IReadOnlyList<QuietServer> servers, Configuratio
             bool isNoted = noted.Voters > 0 && (noted.Version.Length == 0
                 || (Old.Any(server => Rulebook.CompareVersions(server.True.VersionBy(config), noted.Version) < 0)
                     && Rulebook.CompareVersions(Newest, noted.Version) >= 0));
-            return isNoted ? noted.Voters : Math.Max(noted.Voters, VotersReplaced.Needed(configuration.VoterCount));
+            return isNoted ? noted.Voters : Math.Max(noted.Voters, Rulebook.VotersNeeded(configuration.VoterCount));
         }
     }
 

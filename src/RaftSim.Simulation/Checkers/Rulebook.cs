@@ -37,6 +37,12 @@ internal static class Rulebook
     public static int Majority(int voters) => (voters / 2) + 1;
 
     /// <summary>
+    /// Returns how many voters are enough to lose as many servers as <paramref name="voters"/> can: one vote of an even
+    /// number adds nothing.
+    /// </summary>
+    public static int VotersNeeded(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;
+
+    /// <summary>
     /// Returns whether a repeated request could take effect twice, so that a server must not retry it automatically.
     /// </summary>
     public static bool IsForOnce(ServerRequest request) => request is ProposeRequest { Session: null } or OpenSessionRequest

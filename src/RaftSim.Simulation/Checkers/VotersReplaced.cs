@@ -106,7 +106,7 @@ internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts
         }
 
         HasJudged |= !hasZones;
-        if (!hasZones && others < Needed(_voters))
+        if (!hasZones && others < Rulebook.VotersNeeded(_voters))
         {
             throw new ViolationException(Name, string.Create(
                 CultureInfo.InvariantCulture,
@@ -140,12 +140,6 @@ internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts
         throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
             + $"{observation.Now.Term}, demoted {subject.Id}, which is healthy and was the only voter of zone {zone}");
     }
-
-    /// <summary>
-    /// Returns how many voters are enough to lose as many servers as <paramref name="voters"/> can: one vote of an even
-    /// number adds nothing.
-    /// </summary>
-    internal static int Needed(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;
 
     // Returns null if the server has not announced its version yet.
     private static TrueServer? WhatIs(AutopilotState? state, ServerId id) =>

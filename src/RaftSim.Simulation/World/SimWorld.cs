@@ -100,7 +100,7 @@ public sealed partial class SimWorld
             new ExactlyOnce(), new Checkers.Durability(_history), _linearizability, _settings,
             _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),
             new QuorumKept(_contacts, _registry), new ToleranceKept(_settings, _contacts),
-            new VotersReplaced(_settings, _contacts, _registry), new VotesGiven(_settings, _contacts),
+            new VotersReplaced(_settings, _contacts, _registry), new VotesGiven(_settings, _contacts, _registry),
             new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
             new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
             new ElectionsBegin(ClockOf, number => _servers![number].Options.ElectionTimeout) { AddressOf = AddressOf },
@@ -229,6 +229,7 @@ public sealed partial class SimWorld
     /// <summary>
     /// Returns a running server, for reading only; throws <see cref="InvalidOperationException"/> if it is down.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public ServerNode Node(int server) =>
         ServerOf(server).Node ?? throw new InvalidOperationException($"server {server} is down");
 
@@ -244,6 +245,7 @@ public sealed partial class SimWorld
     /// <summary>
     /// Returns the last known identity of a server's data folder; none after a wipe, until the server has started.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public DiskId DiskOf(int server) => ServerOf(server).DiskId;
 
     /// <summary>The result of the world so far.</summary>

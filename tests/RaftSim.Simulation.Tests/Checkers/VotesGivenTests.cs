@@ -17,6 +17,7 @@ public sealed class VotesGivenTests
 
     private readonly CommitHistory _history = new();
     private readonly SettingsHistory _settings;
+    private readonly ServerRegistry _registry;
     private readonly VotesGiven _checker;
     private readonly Forge _leader = new(0);
     private readonly SortedDictionary<int, Part> _parts = [];
@@ -27,8 +28,9 @@ public sealed class VotesGivenTests
     public VotesGivenTests()
     {
         _settings = new SettingsHistory(_history, new LastObservedIndex());
-        _checker = new VotesGiven(
-            _settings, new Contacts(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Duration.Seconds(5), _state)));
+        Contacts contacts = new(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Duration.Seconds(5), _state));
+        _registry = new ServerRegistry(number => TrueServer.Of(_parts[number].Of(number).Server));
+        _checker = new VotesGiven(_settings, contacts, _registry);
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
     }
@@ -72,14 +74,14 @@ public sealed class VotesGivenTests
     // Goal: a lost zone without a substitute is detected if a standby of another zone could take its place. One
     // substitute is enough.
     [Fact]
-    public void A_lost_zone_that_nobody_stands_in_for_is_seen()
+    public void A_lost_zone_without_a_substitute_is_seen()
     {
         Have(0, new Part(Votes: true, Zone: "a"));
         Have(1, new Part(Votes: true, IsHealthy: false, Zone: "b"));
         Have(2, new Part(Zone: "a"));
         Set(Zones);
         Configure(Members([0, 1], 2));
-        Assert.Contains("nobody stands in for zone b", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
+        Assert.Contains("zone b is lost and has no substitute", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
 
         Have(2, new Part(Votes: true, Zone: "a"));
         Have(3, new Part(Zone: "a"));
@@ -196,7 +198,68 @@ public sealed class VotesGivenTests
         Caught(_checker, () => Show(Enough));
     }
 
-    private void Have(int server, Part part) => _parts[server] = part;
+    // Goal: a voter that autopilot removed is due its vote when it returns in a newer version, even if the leader has
+    // recorded nothing. One that an operator removed or gave up is not, nor is one whose removal was not observed.
+    [Theory]
+    [InlineData("autopilot", true)]
+    [InlineData("operator", false)]
+    [InlineData("both", false)]
+    [InlineData("another leader", false)]
+    public void Missing_voters_are_counted_without_the_record(string removedBy, bool isDue)
+    {
+        Have(0, new Part(Votes: true));
+        Have(1, new Part(Votes: true));
+        Have(2, new Part(Votes: true));
+        Configure(Members([0, 1, 2]));
+        if (removedBy is "autopilot" or "both")
+        {
+            _checker.Raised(0, Forge.Issued(EventAction.RemoveFailed, 2));
+        }
+
+        Observe(_leader.Say(role: removedBy is "another leader" ? RaftRole.Follower : RaftRole.Leader));
+        Configure(new(Members([0, 1]).Servers) { Absent = [new(new("id2"), new(1, 2))] });
+        if (removedBy is "both")
+        {
+            Configure(Members([0, 1]));
+        }
+
+        Observe(_leader.Say(role: RaftRole.Leader));
+        Have(2, new Part(Version: "2.0"));
+        Configure(Members([0, 1], 2));
+        if (isDue)
+        {
+            Assert.Contains("voters are missing", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
+        }
+        else
+        {
+            Show(Enough);
+        }
+    }
+
+    // Goal: no false alarm if more servers voted during an upgrade than before it. They need no replacement, unless the
+    // leader has recorded that they do.
+    [Fact]
+    public void Voters_that_an_upgrade_adds_count_only_if_they_are_recorded()
+    {
+        Have(0, new Part(Votes: true));
+        Have(1, new Part(Votes: true));
+        Configure(Members([0, 1]));
+        Have(2, new Part(Votes: true, Version: "2.0"));
+        Configure(Members([0, 1, 2]));
+        _checker.Raised(0, Forge.Issued(EventAction.RemoveFailed, 2));
+        Configure(Members([0, 1]));
+        Have(2, new Part(Version: "2.0"));
+        Configure(Members([0, 1], 2));
+        Show(Enough);
+        Configure(new(Members([0, 1], 2).Servers) { Upgrade = new(3, "2.0") });
+        Caught(_checker, () => Show(Enough));
+    }
+
+    private void Have(int server, Part part)
+    {
+        _parts[server] = part;
+        _registry.Observe(new Forge(server).Say(term: 1));
+    }
 
     // Shows the given number of the leader's states to the checker, each computed again.
     private void Show(int states, int seconds = 1)
@@ -247,7 +310,12 @@ public sealed class VotesGivenTests
         {
             get
             {
-                SortedDictionary<string, string> tags = new(StringComparer.Ordinal) { [ServerTraits.ZoneTag] = Zone };
+                SortedDictionary<string, string> tags = new(StringComparer.Ordinal);
+                if (Zone.Length > 0)
+                {
+                    tags[ServerTraits.ZoneTag] = Zone;
+                }
+
                 if (IsReplica)
                 {
                     tags[ServerTraits.NonVoterTag] = "1";
