@@ -116,7 +116,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData("server members -address=http://me:hush@127.0.0.1:1", "http://127.0.0.1:1 cannot be reached")]
     [InlineData("server members -address=me:hush@127.0.0.1:1", "\"***@127.0.0.1:1\": must be a URL")]
-    [InlineData("server members -address=http://me:1/hush@127.0.0.1:1", "must have %2F")]
+    [InlineData("server members -address=http://me:1/hush@127.0.0.1:1", "must use %2F")]
     [InlineData("server members -adress=http://me:hush@127.0.0.1:1", "\"-adress=http://***@127.0.0.1:1\": no such")]
     [InlineData("server members -tokn=hush", "\"-tokn=***\": no such command or option; did you mean \"--token\"?")]
     [InlineData("server join -address=http://127.0.0.1:1 -tokn hush", "\"-tokn\": no such command or option")]
