@@ -28,7 +28,7 @@ test("The page reports lost servers, without errors or accessibility problems", 
     await servers[2].stop();
     await says(page, "headline", "One more failure stops the cluster");
     await says(page, "detail", "s3 has been unhealthy");
-    await says(page, "detail", "not alive");
+    await says(page, "detail", "is marked as failed");
     await checkAccess(page);
     await picture(page, "page");
     await servers[1].stop();

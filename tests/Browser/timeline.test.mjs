@@ -31,7 +31,7 @@ for (const [name, look] of Object.entries(Looks)) {
 }
 
 test("A run that passes opens at its first fault, without heartbeats", () => withPage(run, Looks.light, async page => {
-  assert.match(await chosen(page).textContent(), / strikes, no\. 1$/);
+  assert.match(await chosen(page).textContent(), /fault \S+, no\. 1$/);
   assert.equal(await isChecked(page, "heartbeats"), false);
   assert.equal(await isChecked(page, "appends"), true);
   const times = await page.locator("#rows td:first-child").allTextContents();
@@ -46,7 +46,7 @@ test("A run that fails opens at the violation", () => withPage(failed, Looks.dar
 
 test("The cluster's health follows the loss of a server", () => withPage(failed, Looks.light, async page => {
   const healths = page.evaluate(() => Array.from(run.cluster.t, (_, i) => clusterText(i)).join("; "));
-  assert.match(await healths, /^no leader; .*healthy, 1 may fail; no leader; .*unhealthy, none may fail/);
+  assert.match(await healths, /^no leader; .*healthy, 1 can fail; no leader; .*unhealthy, none can fail/);
   assert.match(await page.locator("#standing").textContent(), /yes, unhealthy/);
 }));
 
@@ -57,7 +57,7 @@ test("A log index leads to the history of its entry", () => withPage(`${run}#t=2
   const link = chosen(page).locator(".entry"), index = await link.textContent();
   await link.click();
   await page.getByRole("heading", { name: `Entry ${index}` }).waitFor();
-  assert.match(await page.locator("#details").textContent(), /asked.*proposed.* by s\d in term \d+.*acknowledged/);
+  assert.match(await page.locator("#details").textContent(), /requested.*proposed.* by s\d in term \d+.*acknowledged/);
   // An entry is stored by a majority, then committed, then applied, and only then acknowledged.
   const life = await page.evaluate(() => view.entry);
   const first = field => Math.min(...life.servers.map(one => one[field]).filter(time => time > 0));

@@ -29,7 +29,7 @@ const Settings = {
 };
 
 const Verdicts = [
-  [runningOf("Vvv", { Cause: "LastContactTooOld", Contact: 130 }), "Act soon", "s2 and s3 run, but", "100ms is too short"],
+  [runningOf("Vvv", { Cause: "LastContactTooOld", Contact: 130 }), "Act soon", "s2 and s3 are running but", "100ms is too short"],
   [runningOf("VVv", { Cause: "LastContactTooOld", Contact: 900 }), "Act soon", "One more", "between the leader and s3"],
   [runningOf("VVVVv", { Cause: "TooFarBehind", Answers: false }), "No hurry", "s5 is unhealthy", "Let s5 catch up"],
   [runningOf("VVv", { Cause: "OtherTerm" }), "Act soon", "One more", "check the log of s3"],
@@ -47,7 +47,7 @@ const Verdicts = [
   [stateOf("VVV", { leader: false, NoLeaderSince: 58_000 }), "Wait a moment", "Electing a leader", "Writes wait"],
   [stateOf("VVV", { KnownAt: 40_000 }), "Wait a moment", "s1 is not reporting the cluster's health", "is from"],
   [stateOf("VVV", { Silence: "s1 is not running" }), "Check another server", "s1 is not running", "Start s1 again"],
-  [stateOf(""), "Not in use", "s1 belongs to no cluster", "with the form below"],
+  [stateOf(""), "Not in use", "s1 is not in a cluster", "with the form below"],
 ];
 
 const Costs = [
@@ -66,7 +66,7 @@ const Changes = [
   [{ LastContactThreshold: "900µs" }, /for 900µs counts as unhealthy.*health check/],
   [{ MaxTrailingLogs: "0" }, /more than 0 log entries behind/],
   [{ ServerStabilizationTime: "0" }, /even if it fails often/],
-  [{ ServerStabilizationTime: "1h" }, /waits 1h for its vote/],
+  [{ ServerStabilizationTime: "1h" }, /waits 1h to be promoted/],
   [{ MinQuorum: "0" }, /fewer than 2 voters/],
   [{ MinQuorum: "3" }, /A dead voter stays/],
   [{ CleanupDeadServers: false, EnableRedundancyZones: true }, /Dead servers stay voters.*Only one server per zone/],

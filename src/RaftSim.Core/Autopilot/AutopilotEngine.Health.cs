@@ -74,8 +74,8 @@ public static partial class AutopilotEngine
         AutopilotConfig config = inputs.Config;
         return Judge(server.Server.NodeStatus, in stats, term, index, config) switch
         {
-            HealthVerdict.Healthy => "alive, in contact with the leader and up to date",
-            HealthVerdict.NotAlive => $"not alive: its member status is {StatusText(server.Server.NodeStatus)}",
+            HealthVerdict.Healthy => "alive, in contact and up to date",
+            HealthVerdict.NotAlive => $"it is marked as {StatusText(server.Server.NodeStatus)}",
             HealthVerdict.NoReference => "the leader's last log index is unknown",
             HealthVerdict.NoReport => "it has not reported yet",
             HealthVerdict.NeverContacted => "never contacted by the leader",

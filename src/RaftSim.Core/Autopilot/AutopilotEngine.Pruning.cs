@@ -133,7 +133,7 @@ public static partial class AutopilotEngine
             return new(AutopilotActionKind.RemoveStale, id, "", new(ReasonCode.NotKnown, Reason));
         }
 
-        string reason = $"its member status is {StatusText(server.NodeStatus)}";
+        string reason = $"it is marked as {StatusText(server.NodeStatus)}";
         return new(AutopilotActionKind.RemoveFailed, id, server.Name, new(ReasonCode.Silent, reason));
     }
 

@@ -9,7 +9,7 @@ public sealed class ActionRecheckTests
 {
     // Goal: a promotion is issued only for a healthy server without a vote that the policy still wants to promote.
     [Theory]
-    [InlineData("failed", "it is no longer healthy (not alive: its member status is failed)", ReasonCode.Unhealthy)]
+    [InlineData("failed", "it is no longer healthy (it is marked as failed)", ReasonCode.Unhealthy)]
     [InlineData("slow", "it is no longer healthy (last contact 1s ago, more than LastContactThreshold 200ms)",
         ReasonCode.Unhealthy)]
     [InlineData("promoted", "it is already a voter", ReasonCode.HasVote)]
@@ -175,7 +175,7 @@ public sealed class ActionRecheckTests
 
     // Goal: leadership is transferred only to a healthy voter.
     [Theory]
-    [InlineData("s2", "it is not healthy (not alive: its member status is failed)")]
+    [InlineData("s2", "it is not healthy (it is marked as failed)")]
     [InlineData("s3", "it is not a voter")]
     public void A_transfer_to_a_server_that_cannot_lead_is_dropped(string server, string why)
     {

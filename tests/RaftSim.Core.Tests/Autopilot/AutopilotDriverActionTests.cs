@@ -95,7 +95,7 @@ public sealed class AutopilotDriverActionTests
         bench.Run(Duration.Seconds(10));
         Assert.Equal(
             [AutopilotActionKind.Promote, AutopilotActionKind.RemoveFailed], bench.Actions.Select(action => action.Kind));
-        Assert.Contains("removing failed server s3: its member status is failed", bench.Events);
+        Assert.Contains("removing failed server s3: it is marked as failed", bench.Events);
     }
 
     // Goal: a health monitor sees a server fail before autopilot removes it. A failure that no published state has

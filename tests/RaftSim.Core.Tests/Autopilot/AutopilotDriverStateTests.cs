@@ -389,7 +389,7 @@ public sealed class AutopilotDriverStateTests
         DriverBench bench = Three();
         bench["s3"].Status = NodeStatus.Failed;
         bench.Started();
-        Assert.Contains("s3 is unhealthy: not alive: its member status is failed", bench.Events);
+        Assert.Contains("s3 is unhealthy: it is marked as failed", bench.Events);
     }
 
     // Goal: the constructor refuses intervals that cannot work.

@@ -50,8 +50,8 @@ public sealed class AutopilotExplanationTests
         DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3")).Started();
         bench.Run(Duration.Seconds(2));
         ServerExplanation dead = OutlookOf(bench, "s3");
-        Assert.Equal("not alive: its member status is failed", dead.HealthReason);
-        Assert.Equal("will remove failed server s3 in the next round: its member status is failed", dead.Outlook);
+        Assert.Equal("it is marked as failed", dead.HealthReason);
+        Assert.Equal("will remove failed server s3 in the next round: it is marked as failed", dead.Outlook);
 
         bench.Config = bench.Config! with { MinQuorum = 3 };
         Assert.Equal(
@@ -117,7 +117,7 @@ public sealed class AutopilotExplanationTests
         Assert.StartsWith("will demote s3 in the next round: ", OutlookOf(bench, "s3").Outlook, StringComparison.Ordinal);
         Assert.EndsWith($"; {Line}", OutlookOf(bench, "s3").Outlook, StringComparison.Ordinal);
         Assert.Equal(
-            "will remove failed server s4 in the next round: its member status is failed", OutlookOf(bench, "s4").Outlook);
+            "will remove failed server s4 in the next round: it is marked as failed", OutlookOf(bench, "s4").Outlook);
 
         bench.Run(Duration.Seconds(58));
         Assert.Single(bench.Events, Line);

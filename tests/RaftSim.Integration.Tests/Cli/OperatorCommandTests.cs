@@ -35,9 +35,9 @@ public sealed class OperatorCommandTests : IDisposable
             Last health check: 2s ago.
             Next round of actions: in 7s.
 
-            Server     State      Health     For    Why                                               Next
-            s1.global  leader     healthy    1m30s  alive, in contact with the leader and up to date  nothing to do
-            c          non-voter  unhealthy  0s     not alive: its member status is failed            kept c: [reason]
+            Server     State      Health     For    Why                               Next
+            s1.global  leader     healthy    1m30s  alive, in contact and up to date  nothing to do
+            c          non-voter  unhealthy  0s     it is marked as failed            kept c: [reason]
 
             1m30s ago  health   the cluster is healthy: failure tolerance 1
             4s ago     refusal  kept c: [reason]
@@ -184,12 +184,12 @@ public sealed class OperatorCommandTests : IDisposable
             new()
             {
                 Id = new("a"), Name = "s1.global", State = RaftState.Leader, Health = new(true, At(0)),
-                HealthReason = "alive, in contact with the leader and up to date", Outlook = "nothing to do",
+                HealthReason = "alive, in contact and up to date", Outlook = "nothing to do",
             },
             new()
             {
                 Id = new("c"), State = RaftState.NonVoter, Health = new(false, At(90_001)),
-                HealthReason = "not alive: its member status is failed", Outlook = "kept c: [reason]",
+                HealthReason = "it is marked as failed", Outlook = "kept c: [reason]",
             },
         ],
         Events =

@@ -185,7 +185,7 @@ internal sealed class FakeOperator : IOperator
             Address = server.Server.Address,
             State = server.State,
             Health = server.Health,
-            HealthReason = "alive, in contact with the leader and up to date",
+            HealthReason = "alive, in contact and up to date",
             Outlook = "nothing to do",
         })],
         Events =

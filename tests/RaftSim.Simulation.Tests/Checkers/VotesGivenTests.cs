@@ -38,7 +38,7 @@ public sealed class VotesGivenTests
     // Goal: without zones, a stable server that never gets a vote is detected. A server may wait if it is not stable
     // yet, has not reported, or is a read replica.
     [Fact]
-    public void A_stable_server_without_a_vote_is_seen()
+    public void A_stable_server_without_a_vote_is_detected()
     {
         Have(0, new Part(Votes: true));
         Have(1, new Part(SinceSeconds: 85));
@@ -59,7 +59,7 @@ public sealed class VotesGivenTests
     // Goal: a zone without a healthy voter is detected if one of its other servers could vote. One healthy voter is
     // enough for a zone.
     [Fact]
-    public void A_zone_that_is_left_without_a_healthy_voter_is_seen()
+    public void A_zone_that_is_left_without_a_healthy_voter_is_detected()
     {
         Have(0, new Part(Votes: true, Zone: "a"));
         Have(1, new Part(Votes: true, Zone: "b"));
@@ -74,7 +74,7 @@ public sealed class VotesGivenTests
     // Goal: a lost zone without a substitute is detected if a standby of another zone could take its place. One
     // substitute is enough.
     [Fact]
-    public void A_lost_zone_without_a_substitute_is_seen()
+    public void A_lost_zone_without_a_substitute_is_detected()
     {
         Have(0, new Part(Votes: true, Zone: "a"));
         Have(1, new Part(Votes: true, IsHealthy: false, Zone: "b"));
@@ -91,7 +91,7 @@ public sealed class VotesGivenTests
 
     // Goal: no false alarm after a change of members, settings or leader, because autopilot then gets the full time again.
     [Fact]
-    public void What_changes_gives_time()
+    public void A_change_restarts_the_deadline()
     {
         const int Some = 8;
         Have(0, new Part(Votes: true));

@@ -26,7 +26,7 @@ public sealed class ExplanationTests
             server.Outlook.StartsWith("will remove failed server", StringComparison.Ordinal)));
         ServerExplanation failed = hurt.Servers.Single(server => !server.Health.Healthy);
         Assert.Equal((id, $"s{dead}.global"), (failed.Id, failed.Name));
-        Assert.Equal("not alive: its member status is failed", failed.HealthReason);
+        Assert.Equal("it is marked as failed", failed.HealthReason);
 
         world.Await(() => world.Members() == 4, "the dead server is removed");
         AutopilotExplanation gone = AwaitExplanation(world, asked, now => now.Servers.Count == 4);

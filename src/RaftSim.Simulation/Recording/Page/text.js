@@ -84,7 +84,7 @@ function changeText(i) {
     + `${c.durable[i]}, committed ${c.commit[i]}${leader}${vote}`;
 }
 
-const strikeText = i => `${textAt(run.strikes.name[i])} strikes, no. ${run.strikes.number[i]}`;
+const strikeText = i => `fault ${textAt(run.strikes.name[i])}, no. ${run.strikes.number[i]}`;
 
 function requestText(i) {
   const r = run.requests;
