@@ -95,13 +95,19 @@ export async function picture(page, name) {
   await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
 
-// Ports of 127.0.0.1 that are free now.
+// Free ports of 127.0.0.1. They are below those that the system chooses for port 0, so no other test takes them meanwhile.
+let nextPort = 30_100 + process.pid % 25 * 100;
 async function freePorts(count) {
-  const servers = await Promise.all(Array.from({ length: count }, () => new Promise((resolve, reject) => {
-    const server = createServer().once("error", reject).listen(0, "127.0.0.1", () => resolve(server));
-  })));
-  const ports = servers.map(server => server.address().port);
-  await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))));
+  const ports = [];
+  while (ports.length < count) {
+    const port = nextPort++;
+    const isFree = await new Promise(resolve => {
+      const server = createServer().once("error", () => resolve(false));
+      server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+    });
+    if (isFree) ports.push(port);
+  }
+
   return ports;
 }
 

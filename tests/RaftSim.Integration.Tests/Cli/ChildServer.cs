@@ -8,6 +8,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>A server in its own process, which can be killed.</summary>
 internal sealed class ChildServer : IAsyncDisposable
 {
+    private const int FirstPort = 10_000;
+    private const int PortCount = 10_000;
+
     // The election timeout is long, so that a busy machine does not cause elections.
     public static readonly string[] Timings =
     [
@@ -15,6 +18,8 @@ internal sealed class ChildServer : IAsyncDisposable
         "--last-contact-threshold", "2s", "--server-stabilization-time", "200ms",
         "--autopilot-state-interval", "100ms", "--autopilot-reconcile-interval", "200ms",
     ];
+
+    private static int _portsGiven = Environment.ProcessId % 100 * 100;
 
     private readonly Process _process;
 
@@ -67,6 +72,10 @@ internal sealed class ChildServer : IAsyncDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+
+        // A process that lives for seconds would spend half of its time on optimizing methods that it seldom calls.
+        start.Environment["DOTNET_TieredPGO"] = "0";
+        start.Environment["DOTNET_TC_CallCountThreshold"] = "1000";
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;
@@ -76,17 +85,14 @@ internal sealed class ChildServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns ports that were free a moment ago. Processes that refer to each other's addresses need them before they
-    /// start.
+    /// Returns free ports, for processes that need each other's addresses before they start. No other test can take them
+    /// meanwhile: each is returned once, and they are below those that the system chooses for port 0.
     /// </summary>
-    public static int[] FreePorts(int count)
-    {
-        TcpListener[] listeners = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        Array.ForEach(listeners, listener => listener.Start());
-        int[] ports = [.. listeners.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-        Array.ForEach(listeners, listener => listener.Dispose());
-        return ports;
-    }
+    public static int[] FreePorts(int count) =>
+    [
+        .. Enumerable.Range(0, PortCount).Select(static _ => FirstPort + (Interlocked.Increment(ref _portsGiven) % PortCount))
+            .Where(IsFree).Take(count),
+    ];
 
     /// <summary>Kills the process like kill -9.</summary>
     public async Task KillAsync()
@@ -129,6 +135,20 @@ internal sealed class ChildServer : IAsyncDisposable
         _process.Dispose();
         await Out.DisposeAsync();
         await Error.DisposeAsync();
+    }
+
+    private static bool IsFree(int port)
+    {
+        using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
     }
 
     private static void Forward(string? line, Lines lines)

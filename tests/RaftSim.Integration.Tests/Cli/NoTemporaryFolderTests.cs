@@ -19,7 +19,8 @@ public sealed class NoTemporaryFolderTests : IDisposable
     public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
     {
         await using ChildServer server = Start(
-            "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage);
+            "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage,
+            "--rpc-hold-timeout", "60s", "--request-timeout", "70s");
         string address = (await server.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
         await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
         await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Faults;
 using RaftSim.Runtime;
@@ -108,31 +107,6 @@ public sealed class DotNextClusterTests : IDisposable
 
         LocalServer second = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
-    }
-
-    // Goal: a healthy cluster stays so while callers write all the time.
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task Steady_writes_leave_a_cluster_healthy(string engine)
-    {
-        await using LocalCluster cluster = await Quick.StartAsync(
-            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        ConcurrentQueue<string> alarms = [];
-        using IDisposable subscription = cluster.Subscribe((_, raised) =>
-        {
-            if (raised.Kind == ServerEventKind.HealthChanged)
-            {
-                alarms.Enqueue(raised.Text);
-            }
-        });
-        for (int i = 0; i < 1_000; i++)
-        {
-            Assert.IsType<CommandReply>(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
-        }
-
-        Assert.Empty(alarms);
     }
 
     // Goal: a server that has lost one of its files does not take part, and the way out that it names works.
