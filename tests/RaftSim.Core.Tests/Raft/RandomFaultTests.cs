@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using Xunit.Abstractions;
 
 namespace RaftSim.Core.Tests.Raft;
@@ -6,7 +7,8 @@ namespace RaftSim.Core.Tests.Raft;
 public sealed class RandomFaultTests(ITestOutputHelper output)
 {
     private const int StepsPerSeed = 600;
-    private const int SeedsPerCase = 150;
+
+    private static ulong SeedsPerCase => (ulong)Repeats.Of(quick: 50, full: 150);
 
     // Goal: no schedule of lost and repeated messages, partitions, crashes, snapshots, transfers and changes breaks
     // figure 3.2 of the dissertation or makes a read stale, and the cluster works again once the faults end.
@@ -27,7 +29,7 @@ public sealed class RandomFaultTests(ITestOutputHelper output)
         ulong commits = 0;
         ulong reads = 0;
         int byLease = 0;
-        int fetched = 0;
+        ulong fetched = 0;
         for (ulong seed = 1; seed <= SeedsPerCase; seed++)
         {
             try
@@ -39,7 +41,7 @@ public sealed class RandomFaultTests(ITestOutputHelper output)
                 commits += world.Checker.HighestCommit;
                 reads += (ulong)world.ReadsAnswered;
                 byLease += world.ReadsByLease;
-                fetched += world.Fetched;
+                fetched += (ulong)world.Fetched;
             }
             catch (Exception e)
             {
@@ -53,6 +55,6 @@ public sealed class RandomFaultTests(ITestOutputHelper output)
 
         // The test is only meaningful if enough happens.
         Assert.True(leaders > SeedsPerCase && commits > 5 * SeedsPerCase && reads > SeedsPerCase && fetched > SeedsPerCase / 10);
-        Assert.Equal(hasLeases, byLease > SeedsPerCase);
+        Assert.Equal(hasLeases, (ulong)byLease > SeedsPerCase);
     }
 }

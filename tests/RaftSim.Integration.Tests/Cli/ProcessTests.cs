@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -99,9 +100,12 @@ public sealed class ProcessTests : IAsyncLifetime, IAsyncDisposable
     {
         _engine = engine;
         await StartAllAsync();
-        await HealthAsync(0, health => health is { Status: HttpStatusCode.OK, Voters.Count: 3 });
-        for (int away = 0; away < _servers.Length; away++)
+        Health whole = await HealthAsync(0, health => health is { Status: HttpStatusCode.OK, Voters.Count: 3 });
+        int leader = Enumerable.Range(0, 3).First(i => whole.Voters[RaftAddress(i)] == whole.Leader);
+        for (int round = 0; round < Repeats.Of(quick: 1, full: _servers.Length); round++)
         {
+            // The leader is the first to stay away, because only its disk has every write for certain.
+            int away = (leader + round) % _servers.Length;
             int acknowledged = 0;
             int through = (away + 1) % _servers.Length;
             TaskCompletionSource several = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -120,7 +124,9 @@ public sealed class ProcessTests : IAsyncLifetime, IAsyncDisposable
                 }
             });
             await several.Task.WaitAsync(Quick.SafetyNet);
-            await Task.WhenAll(_servers.Select(server => server!.KillAsync()));
+
+            // The server that the writer uses dies first. Otherwise it might have time to report the death of the leader.
+            await Task.WhenAll(_servers.OrderBy(server => server != _servers[through]).Select(server => server!.KillAsync()));
             await Assert.ThrowsAnyAsync<HttpRequestException>(() => writing.WaitAsync(Quick.SafetyNet));
 
             int[] back = [.. Enumerable.Range(0, _servers.Length).Where(server => server != away)];

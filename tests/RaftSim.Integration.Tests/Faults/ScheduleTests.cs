@@ -1,12 +1,13 @@
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
+using RaftSim.Conformance;
 using RaftSim.DotNext;
 
 namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests servers with DotNext under schedules of faults, and checks the replies that callers get.</summary>
-[Properties(Arbitrary = [typeof(FaultSteps)])]
+[Counted(Arbitrary = [typeof(FaultSteps)])]
 public sealed class ScheduleTests
 {
     private const int Small = 3;
@@ -16,7 +17,7 @@ public sealed class ScheduleTests
 
     // Goal: under any faults of servers and links, no acknowledged write is lost, no read is stale, and afterwards every
     // server answers reads and writes again.
-    [Property(MaxTest = 200, EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
+    [Property(EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
         Assert.Null(await FaultyCluster.RunAsync(isLarge ? Large : Small, steps));
 
@@ -37,5 +38,12 @@ public sealed class ScheduleTests
         }
 
         Assert.Fail($"{SchedulesMax} schedules without {disabled} lost nothing");
+    }
+
+    // The arguments of an attribute are constants, so the number of schedules is set here.
+    [AttributeUsage(AttributeTargets.Class)]
+    private sealed class CountedAttribute : PropertiesAttribute
+    {
+        public CountedAttribute() => MaxTest = Repeats.Of(quick: 30, full: 200);
     }
 }

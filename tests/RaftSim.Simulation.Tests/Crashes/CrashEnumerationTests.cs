@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using RaftSim.Simulation.Crashes;
 using Xunit.Abstractions;
 
@@ -6,6 +7,9 @@ namespace RaftSim.Simulation.Tests.Crashes;
 /// <summary>Runs every scenario with a crash at every operation of every disk, and with every kind of loss.</summary>
 public sealed class CrashEnumerationTests(ITestOutputHelper output)
 {
+    // Without the full counts, every seventh point runs. Few operations have seven points, so the kinds take turns.
+    private const int Stride = 7;
+
     private static IEnumerable<Scenario> All => [.. LogScenarios.All, .. SnapshotScenarios.All, .. ClusterScenarios.All];
 
     public static TheoryData<string> Names => [.. All.Select(scenario => scenario.Name)];
@@ -19,7 +23,9 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
         CrashEnumeration enumeration = All.Single(scenario => scenario.Name == name).Enumerate();
         Assert.NotEmpty(enumeration.Points);
         output.WriteLine($"{enumeration.Points.Count} points");
-        CrashFailure? failure = enumeration.Run();
+        CrashFailure? failure = Repeats.AreFull
+            ? enumeration.Run()
+            : enumeration.Points.Where((_, i) => i % Stride == 0).Select(enumeration.Run).FirstOrDefault(one => one is not null);
         Assert.True(failure is null, $"{name}: {failure}");
     }
 

@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Storage;
@@ -10,6 +11,8 @@ public sealed class SnapshotCrashTests
 {
     private static readonly SimDiskCrash[] _crashes =
         [SimDiskCrash.LoseAll, SimDiskCrash.KeepAll, SimDiskCrash.PointInTime, SimDiskCrash.Each, SimDiskCrash.Any];
+
+    public static TheoryData<ulong> OpeningSeeds => Repeats.AreFull ? [4, 5] : [4];
 
     // Goal: a server takes, abandons and fetches snapshots, and truncates its log. After a crash at any disk operation,
     // there is one complete snapshot, at least as new as the last one reported, and every durable batch is in it or in
@@ -53,8 +56,7 @@ public sealed class SnapshotCrashTests
 
     // Goal: the same holds if the server crashes again while it opens, cleans up and continues to use a crashed folder.
     [Theory]
-    [InlineData(4)]
-    [InlineData(5)]
+    [MemberData(nameof(OpeningSeeds))]
     public void Crash_at_every_operation_of_an_opening_leaves_a_whole_snapshot_and_its_log(ulong seed)
     {
         int recoveries = 0;

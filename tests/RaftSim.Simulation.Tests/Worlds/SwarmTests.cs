@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using Xunit.Abstractions;
@@ -8,7 +9,9 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class SwarmTests(ITestOutputHelper output)
 {
     private const ulong First = 1_200;
-    private const int Count = 70;
+    private const ulong SeedsMax = 210;
+
+    private static int Count => Repeats.Of(quick: 20, full: 70);
 
     /// <summary>Every kind of fault in a swarm.</summary>
     public static TheoryData<FaultKind> Kinds => [.. FaultPlan.All.Kinds];
@@ -22,7 +25,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         int acknowledged = 0;
         int elections = 0;
         ulong seed = First;
-        for (; seed < First + Count || (seed < First + (3 * Count) && !HaveAllStruck(faults)); seed++)
+        for (; seed < First + (ulong)Count || (seed < First + SeedsMax && !HaveAllStruck(faults)); seed++)
         {
             SimulationResult result = SimWorld.Swarm(seed).Run(Duration.Seconds(20)).RequireSuccess();
             acknowledged += result.Acknowledged;
@@ -50,7 +53,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [MemberData(nameof(Kinds))]
     public void Every_kind_of_fault_alone_is_survived(FaultKind kind)
     {
-        for (ulong seed = 2_000; seed < 2_003; seed++)
+        for (ulong seed = 2_000; seed < 2_000 + (ulong)Repeats.Of(quick: 1, full: 3); seed++)
         {
             SimWorld.Swarm(seed, faults: FaultPlan.Of(kind)).Run(Duration.Seconds(20)).RequireSuccess();
         }
