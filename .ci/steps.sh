@@ -1,0 +1,75 @@
+# What run and long share: steps with a name and a time, steps side by side, and the summary. They source this file.
+set -uo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+# The verdict does not depend on the caller's language, terminal or cluster.
+export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive
+export DOTNET_CLI_UI_LANGUAGE=en DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDTERMINALLOGGER=off
+unset Lint LONG_TESTS "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
+exec < /dev/null
+
+work=$(mktemp -d)
+trap 'kill $(jobs -p) $(cat "$work"/*.pid 2> /dev/null) 2> /dev/null; wait; rm -rf "$work"' EXIT
+: > "$work/steps"
+passed=0 failed=0
+
+# step NAME COMMAND...: runs a command, and notes its time and its exit code. A command that hangs is ended after $step_limit.
+step() {
+  local name=$1 start=$SECONDS code=0
+  shift
+  echo "== $name"
+  timeout --kill-after 1m "$step_limit" "$@" &
+  echo $! > "$work/$name.pid"
+  wait $! || code=$?
+  rm "$work/$name.pid"
+  echo "$code $((SECONDS - start)) $name" >> "$work/steps"
+  return "$code"
+}
+
+# beside NAME COMMAND...: a step that runs beside others. Its output appears in one piece when it has ended.
+beside() {
+  step "$@" > "$work/$1.log" 2>&1
+  flock "$work/steps" cat "$work/$1.log"
+}
+
+# The README's test command, on the output of the lint build. Counts the tests.
+run_tests() {
+  local skipped projects expected
+  mkfifo "$work/tests.pipe"
+  tee "$work/tests.log" < "$work/tests.pipe" &
+  step tests env Lint=true dotnet test RaftSim.sln > "$work/tests.pipe"
+  wait
+  read -r passed failed skipped projects < <(awk '
+    match($0, /^(Passed|Failed|Skipped)! +- Failed: +[0-9]+, Passed: +[0-9]+, Skipped: +[0-9]+/) {
+      line = substr($0, RSTART, RLENGTH); gsub(/[^0-9]+/, " ", line); split(line, n, " ")
+      f += n[1]; p += n[2]; s += n[3]; k++ }
+    END { print p + 0, f + 0, s + 0, k + 0 }' "$work/tests.log")
+  expected=$(ls -d tests/*/*.csproj | wc -l)
+  # A test host that died prints no summary, and a skipped test never runs: neither may look green.
+  [ "$projects" -eq "$expected" ] || echo "1 0 tests: $projects of $expected projects reported" >> "$work/steps"
+  [ "$skipped" -eq 0 ] || echo "1 0 tests: $skipped were skipped" >> "$work/steps"
+}
+
+# Prints the time of each step, then what failed, then the counts, and exits. A step that failed counts as one failed test.
+finish() {
+  local code seconds name
+  echo "== summary"
+  while read -r code seconds name; do
+    printf '%3d:%02d  %s\n' $((seconds / 60)) $((seconds % 60)) "$name"
+  done < "$work/steps"
+  printf '%3d:%02d  in all\n' $((SECONDS / 60)) $((SECONDS % 60))
+
+  # The tests that failed, and what ended a test host.
+  grep -sv 'Long Running Test' "$work/tests.log" \
+    | grep -E -A 12 '^ *Failed [^ ]+ ?.*\[|run was aborted|process crashed|Unhandled exception' | cut -c1-300 | head -60
+  local counted=$failed
+  while read -r code seconds name; do
+    [ "$code" -ne 0 ] || continue
+    [ ! -f "$work/$name.log" ] || [ "$name" = tests ] || tail -n 15 "$work/$name.log" | cut -c1-300
+    [ "$name" = tests ] && [ "$counted" -gt 0 ] || failed=$((failed + 1))
+  done < "$work/steps"
+  awk '$1 != 0 { code = $1; $1 = $2 = ""; sub(/^ +/, "")
+    print "FAILED: " $0 (code == 124 ? " (it did not end in time)" : " (exit code " code ")") }' "$work/steps"
+  echo "$passed passed, $failed failed"
+  exit $((failed > 0))
+}
