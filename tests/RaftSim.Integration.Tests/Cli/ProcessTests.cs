@@ -6,7 +6,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests servers in separate processes, including <c>kill -9</c>. Source: the "how it will be tried".</summary>
+/// <summary>Tests servers in separate processes, including <c>kill -9</c>.</summary>
 public sealed class ProcessTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int Attempts = 5;
@@ -147,7 +147,7 @@ public sealed class ProcessTests : IAsyncLifetime, IAsyncDisposable
     // Goal: a server with an emptied folder returns under a new id and replaces the old server.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_server_whose_folder_was_emptied_comes_back_as_a_new_one(string engine)
+    public async Task A_server_with_an_emptied_folder_returns_as_a_new_one(string engine)
     {
         _engine = engine;
         await StartAllAsync();

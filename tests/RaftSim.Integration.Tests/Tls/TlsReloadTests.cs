@@ -36,7 +36,7 @@ public sealed class TlsReloadTests : IDisposable
         File.WriteAllText(options.CertFile, good);
         _authority.Write(options, to: TimeSpan.FromDays(200));
         _time.Pass(2);
-        Assert.StartsWith($"Information: Read {options.CertFile} again", _logger.Lines[^1], StringComparison.Ordinal);
+        Assert.StartsWith($"Information: Reloaded {options.CertFile} for", _logger.Lines[^1], StringComparison.Ordinal);
         Assert.Equal(100, (certificates.ExpiresAt - first).TotalDays, tolerance: 0.01);
     }
 
@@ -54,7 +54,7 @@ public sealed class TlsReloadTests : IDisposable
         Assert.Equal(first, certificates.ExpiresAt);
 
         _time.Pass(1, TimeSpan.FromDays(2));
-        Assert.StartsWith($"Information: Read {options.CertFile} again", _logger.Lines[^1], StringComparison.Ordinal);
+        Assert.StartsWith($"Information: Reloaded {options.CertFile} for", _logger.Lines[^1], StringComparison.Ordinal);
         Assert.Equal(100, (certificates.ExpiresAt - first).TotalDays, tolerance: 0.01);
     }
 
@@ -69,7 +69,7 @@ public sealed class TlsReloadTests : IDisposable
         _time.Pass(1);
         File.Copy(next.KeyFile, options.KeyFile, overwrite: true);
         _time.Pass(2);
-        Assert.StartsWith("Information: Read ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
+        Assert.StartsWith("Information: Reloaded ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
     }
 
     // Goal: the log warns 30 days before the end, each day, and each hour on the last day; then it reports the end.
@@ -121,7 +121,7 @@ public sealed class TlsReloadTests : IDisposable
         next.Write(options);
         await File.WriteAllTextAsync(options.CaFile, await File.ReadAllTextAsync(next.CaFile));
         _time.Pass(2);
-        Assert.StartsWith("Information: Read ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
+        Assert.StartsWith("Information: Reloaded ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
         await arrivals.MoreAsync(1_000);
 
         // New connections use the new certificates: this one trusts only the new authority.

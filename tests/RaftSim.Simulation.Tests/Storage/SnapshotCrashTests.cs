@@ -86,7 +86,7 @@ public sealed class SnapshotCrashTests
     // Goal: long lives with many crashes of all kinds end with one snapshot and a short log. After each crash, a reader
     // finds no damage and the same snapshot from which the server then starts.
     [Fact]
-    public void Many_lives_with_many_crashes_leave_a_whole_snapshot_and_its_log()
+    public void Repeated_crashes_leave_a_whole_snapshot_and_its_log()
     {
         int shortened = 0;
         for (ulong seed = 100; seed < 200; seed++)

@@ -64,9 +64,9 @@ function messageFields(i) {
 function fateText(i) {
   const m = run.messages, why = textAt(m.why[i]);
   if (m.fate[i] === UnderWay) return "still in flight at the end";
-  const took = m.end[i] > m.t[i] ? ` after ${timeText(m.end[i] - m.t[i])}` : "";
-  if (m.fate[i] === Lost) return (why || "is lost") + took;
-  return (why || "arrives") + took;
+  const took = m.end[i] > m.t[i] ? timeText(m.end[i] - m.t[i]) : "";
+  if (why) return took ? `${why} (${took} in flight)` : why;
+  return (m.fate[i] === Lost ? "is lost" : "arrives") + (took ? ` after ${took}` : "");
 }
 
 function messageText(i) {
