@@ -13,7 +13,7 @@ namespace RaftSim.Server;
 public sealed class FirstCluster
 {
     private readonly SortedDictionary<ServerAddress, Met> _met = [];
-    private readonly SortedSet<ServerAddress> _listed;
+    private readonly ListedAddresses _listed;
     private readonly ServerAddress _self;
     private readonly string _region;
     private PeerIdentity[]? _metPeers;
@@ -27,8 +27,8 @@ public sealed class FirstCluster
         _region = region;
         _self = self.Address.Normalized;
         _met[_self] = new Met(self, null);
-        _listed = [.. listed.Select(peer => peer.Address.Normalized)];
-        Listed = [.. _listed];
+        _listed = new ListedAddresses(listed);
+        Listed = [.. _listed.All];
         ListHash = HashOf(Listed);
     }
 
@@ -47,7 +47,7 @@ public sealed class FirstCluster
     public IReadOnlyList<PeerIdentity> MetPeers => _metPeers ??= [.. _met.Values.Select(met => met.Identity)];
 
     /// <summary>Whether an address is listed.</summary>
-    public bool IsListed(ServerAddress address) => _listed.Contains(address.Normalized);
+    public bool IsListed(ServerAddress address) => _listed.Contains(address);
 
     /// <summary>Whether a server was met at an address.</summary>
     public bool HasMet(ServerAddress address) => _met.ContainsKey(address.Normalized);

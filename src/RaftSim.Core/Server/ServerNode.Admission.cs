@@ -17,11 +17,11 @@ public sealed partial class ServerNode
         bool asks = announcement.Intent == JoinIntent.Asks;
         if (asks && DifferenceFrom(envelope, announcement) is { } difference)
         {
-            RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not let in", envelope.From);
+            _events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not let in", envelope.From);
             return;
         }
 
-        if (!_isReady || _raft!.Role != RaftRole.Leader)
+        if (!_isReady || _self.Raft.Role != RaftRole.Leader)
         {
             return;
         }
@@ -46,15 +46,15 @@ public sealed partial class ServerNode
             return;
         }
 
-        Member? member = _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress);
-        if (member is not null && !_detector.MayJoin(member, now))
+        Member? member = _members.SenderOf(envelope);
+        if (member is not null && !_members.Detector.MayJoin(member, now))
         {
             // The server's answer lets it join with its next announcement. No round of autopilot has the number 0.
-            Send(envelope.From, envelope.FromDisk, envelope.FromAddress, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
+            _outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
             return;
         }
 
-        if (!HasNonVoters && member is not null && !IsStable(member, now))
+        if (!_self.HasNonVoters && member is not null && !IsStable(member, now))
         {
             return;
         }
@@ -64,11 +64,11 @@ public sealed partial class ServerNode
         {
             JoinedAs = isKnown ? "" : announcement.MemberName,
         };
-        string text = HasNonVoters ? $"{who} is added as a non-voter" : $"{who} is added";
+        string text = _self.HasNonVoters ? $"{who} is added as a non-voter" : $"{who} is added";
         if (TryChange(add, envelope.From, now, new(EventAction.AddServer, EventPhase.Issued), text))
         {
-            _admission = _raft.ConfigurationIndex;
-            _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now).AdmittedAt = now;
+            _admission = _self.Raft.ConfigurationIndex;
+            _members.Heard(envelope, now).AdmittedAt = now;
         }
     }
 
@@ -86,10 +86,10 @@ public sealed partial class ServerNode
             return false;
         }
 
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            Announcement? known = _members.Find(server.Id, server.Disk)?.Announcement;
-            if (server.Id == Id || (known is null && !_detector.IsAlive(server, now)))
+            Announcement? known = _members.Find(server)?.Announcement;
+            if (server.Id == _self.Id || (known is null && !_members.IsAlive(server, now)))
             {
                 continue;
             }
@@ -103,7 +103,8 @@ public sealed partial class ServerNode
             if (known.Intent == JoinIntent.Unknown)
             {
                 Reject(envelope, announcement, ReasonCode.OlderRelease,
-                    $"{who} is not listed, and {Display(server.Id)} runs an older release, which admits only listed servers");
+                    $"{who} is not listed, and {_members.Display(server.Id)} runs an older release, "
+                    + "which admits only listed servers");
                 return false;
             }
         }
@@ -114,7 +115,7 @@ public sealed partial class ServerNode
     // Reports the rejection here, and to the server if it has asked for an answer.
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
     {
-        RefuseOnce(EventAction.AddServer, reason, text, envelope.From);
+        _events.RefuseOnce(EventAction.AddServer, reason, text, envelope.From);
         if (announcement.WantsAnswer)
         {
             Answer(envelope, announcement, text);
@@ -124,8 +125,8 @@ public sealed partial class ServerNode
     // Whether a server is listed or was in the configuration before. A former member may return at any address.
     private bool IsKnown(in Envelope envelope)
     {
-        Configuration configuration = _raft!.Configuration;
-        return _first!.IsListed(envelope.FromAddress)
+        Configuration configuration = _self.Raft.Configuration;
+        return _members.IsListed(envelope.FromAddress)
             || (configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
             || configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
     }
@@ -135,11 +136,11 @@ public sealed partial class ServerNode
     private ConfiguredServer? FormerSelf(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         ConfiguredServer? former = null;
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
             bool isSame = server.Id == envelope.From || server.Address.IsSameAs(envelope.FromAddress)
-                || string.Equals(NameOf(server), announcement.MemberName, StringComparison.Ordinal);
-            if (isSame && (former is null || _detector.IsAlive(server, now)))
+                || string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal);
+            if (isSame && (former is null || _members.IsAlive(server, now)))
             {
                 former = server;
             }
@@ -151,19 +152,18 @@ public sealed partial class ServerNode
     // A member that restarts with the name of another keeps its vote, because the cluster may need it.
     private void ReportNamesake(in Envelope envelope, Announcement announcement)
     {
-        Configuration configuration = _raft!.Configuration;
+        Configuration configuration = _self.Raft.Configuration;
         foreach (ConfiguredServer server in configuration.Contains(envelope.From) ? configuration.Servers : [])
         {
-            if (server.Id != envelope.From && string.Equals(NameOf(server), announcement.MemberName, StringComparison.Ordinal))
+            if (server.Id != envelope.From
+                && string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal))
             {
-                RefuseOnce(EventAction.Contact, ReasonCode.SameName,
+                _events.RefuseOnce(EventAction.Contact, ReasonCode.SameName,
                     $"the members at {server.Address} and {envelope.FromAddress} are both called {announcement.Name}: "
                     + "give each a name of its own", envelope.From);
             }
         }
     }
-
-    private string NameOf(in ConfiguredServer server) => server.Id == Id ? _names.Own : _names.Of(server);
 
     // Removes a configured server that has the id, the address or the name of another one, after it has been silent for the
     // failure timeout.
@@ -172,8 +172,8 @@ public sealed partial class ServerNode
     {
         bool isSameFolder = server.Id == envelope.From && server.Disk == envelope.FromDisk;
         bool isOnlyName = server.Id != envelope.From && !server.Address.IsSameAs(envelope.FromAddress);
-        ServerAddress place = _places!.AddressOf(server);
-        if (_detector.IsAlive(server, now))
+        ServerAddress place = _members.AddressOf(server);
+        if (_members.IsAlive(server, now))
         {
             if (isOnlyName)
             {
@@ -191,7 +191,7 @@ public sealed partial class ServerNode
 
             Reject(envelope, announcement, ReasonCode.FormerSelfAnswers, isSameFolder
                 ? $"{who} is let in when it has been silent at {place} for {_options.FailureTimeout}"
-                : $"{who} is not let in while {Display(server.Id)} answers under its id or address");
+                : $"{who} is not let in while {_members.Display(server.Id)} answers under its id or address");
             return;
         }
 
@@ -207,8 +207,8 @@ public sealed partial class ServerNode
 
     // Whether the configured server has answered while the other process with its data folder was heard from, too.
     private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
-        _members.Find(server.Id, server.Disk, place)?.AnsweredAt
-            > _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)?.SteadySince;
+        _members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt
+            > _members.SenderOf(envelope)?.SteadySince;
 
     // A change that is refused, for example because another one is pending, is tried again with the next announcement.
     private bool TryChange(
@@ -217,7 +217,7 @@ public sealed partial class ServerNode
         bool isAccepted = ChangeConfiguration(change, now).IsAccepted;
         if (isAccepted)
         {
-            Raise(ServerEventKind.Membership, code, text, subject);
+            _events.Raise(ServerEventKind.Membership, code, text, subject);
         }
 
         return isAccepted;

@@ -8,28 +8,28 @@ public sealed partial class ServerNode
 {
     private AgentReply DescribeAgent(MonoTime now)
     {
-        RaftStatus status = _raft!.Status;
+        RaftStatus status = _self.Raft.Status;
         return new AgentReply(status, MemberView.WithoutReplaced(ListMembers(status, now)))
         {
-            Leader = status.Leader.IsNone ? default : AddressOf(status.Leader),
+            Leader = status.Leader.IsNone ? default : _members.AddressOf(status.Leader),
             LeaderContact = status.LeaderContact is { } heard ? now - heard : null,
-            RecoveredThrough = _recoveredThrough,
+            RecoveredThrough = _self.RecoveredThrough,
         };
     }
 
     private MemberView.Sighting[] ListMembers(RaftStatus status, MonoTime now) =>
-        _memberView.List(status, _leadsSince, _recoveredThrough, now);
+        _members.View.List(status, _members.LeadsSince, _self.RecoveredThrough, now);
 
     private RaftConfigurationReply DescribeConfiguration()
     {
-        RaftStatus status = _raft!.Status;
+        RaftStatus status = _self.Raft.Status;
         List<RaftConfigurationServer> servers = [];
         foreach (ConfiguredServer server in status.Configuration.Servers)
         {
-            int protocol = server.Id == Id
+            int protocol = server.Id == _self.Id
                 ? AutopilotView.RaftProtocol
-                : _members.FindLatest(server.Address)?.Announcement?.RaftProtocol
-                    ?? _roster.Find(server.Id)?.Member.RaftProtocol ?? 0;
+                : _members.Table.FindLatest(server.Address)?.Announcement?.RaftProtocol
+                    ?? _members.Roster.Find(server.Id)?.Member.RaftProtocol ?? 0;
             servers.Add(new RaftConfigurationServer(
                 server.Id, NodeNameAt(server.Address), server.Address, server.Id == status.Leader, server.Suffrage,
                 protocol > 0 ? protocol.ToString(CultureInfo.InvariantCulture) : "unknown"));
@@ -49,15 +49,7 @@ public sealed partial class ServerNode
 
     private string NodeNameAt(ServerAddress address)
     {
-        string name = _names.At(address);
+        string name = _members.Names.At(address);
         return name.Length == 0 ? MemberView.Unknown : name;
-    }
-
-    // The human-readable name of a server: its node name, or its id if the name is not known.
-    private string Display(ServerId id)
-    {
-        string name = id == Id ? _names.Own : _names.At(AddressOf(id));
-        int dot = name.LastIndexOf('.');
-        return name.Length == 0 ? id.ToString() : name[..(dot < 0 ? name.Length : dot)];
     }
 }

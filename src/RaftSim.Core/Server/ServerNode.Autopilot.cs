@@ -6,7 +6,6 @@ namespace RaftSim.Server;
 // Runs the autopilot of a leader: provides its inputs and carries out its actions.
 public sealed partial class ServerNode
 {
-    private readonly FailureDetector _detector;
     private readonly AutopilotView _view;
 
     // The number of the action under way; 0 for none. Its index is 0 for a transfer of leadership.
@@ -36,13 +35,13 @@ public sealed partial class ServerNode
             {
                 ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
                     ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
-                Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server);
+                _events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server);
                 Remember(autopilotEvent, now);
             }
 
             if (ready.StatsFrom.Count > 0)
             {
-                _roster.Update(ListMembers(_raft!.Status, now).Select(static server => server.Member), now);
+                _members.Roster.Update(ListMembers(_self.Raft.Status, now).Select(static server => server.Member), now);
             }
 
             foreach (ServerId server in ready.StatsFrom)
@@ -62,42 +61,42 @@ public sealed partial class ServerNode
 
     private void AskStats(ServerId id, ulong round)
     {
-        if (_raft!.Configuration.TryFind(id, out ConfiguredServer server))
+        if (_self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
         {
-            StatsRequest request = new(round) { Roster = _roster.PartFor(id) };
-            Send(id, server.Disk, _places!.AddressOf(server), Lane.Datagram, ServerMessage.Of(request));
+            StatsRequest request = new(round) { Roster = _members.Roster.PartFor(id) };
+            _outbox.Send(server, Lane.Datagram, ServerMessage.Of(request));
         }
     }
 
     private void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
-        RaftStatus status = _raft!.Status;
+        RaftStatus status = _self.Raft.Status;
         if (envelope.From == status.Leader && request.Round != 0)
         {
-            _roster.Take(request.Roster, now);
+            _members.Roster.Take(request.Roster, now);
         }
 
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
-        Send(envelope.From, envelope.FromDisk, envelope.FromAddress, Lane.Datagram, ServerMessage.Of(
+        _outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(
             new StatsReply(request.Round, new ServerStats(contact, status.LastTerm, status.LastIndex))
             {
                 IsDiskFull = _isToldFull,
-                RosterVersion = _roster.Version,
+                RosterVersion = _members.Roster.Version,
             }));
     }
 
     private void TakeStats(in Envelope envelope, StatsReply reply, MonoTime now)
     {
-        _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)!.IsDiskFull = reply.IsDiskFull;
+        _members.SenderOf(envelope)!.IsDiskFull = reply.IsDiskFull;
 
         // A report counts only if it comes from the configured data folder and place. The former self of a wiped server
         // must not look healthy because of what its successor reports, nor an original because of its copy.
-        bool isMember = _raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
-            && server.Disk == envelope.FromDisk && _places!.IsAt(server, envelope.FromAddress);
+        bool isMember = _self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
+            && server.Disk == envelope.FromDisk && _members.Places.IsAt(server, envelope.FromAddress);
         if (isMember && _autopilot.IsRunning)
         {
-            _roster.Acknowledge(envelope.From, reply.RosterVersion);
+            _members.Roster.Acknowledge(envelope.From, reply.RosterVersion);
             _autopilot.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
         }
     }
@@ -112,7 +111,7 @@ public sealed partial class ServerNode
             _ => null,
         };
         ProposeOutcome outcome = kind is null
-            ? _raft!.TransferLeadership(action.Server, now)
+            ? _self.Raft.TransferLeadership(action.Server, now)
             : ChangeConfiguration(new ConfigurationChange(kind.Value, action.Server) { MayReturn = true }, now);
         if (outcome.IsAccepted)
         {
@@ -132,10 +131,11 @@ public sealed partial class ServerNode
     private ProposeOutcome ChangeConfiguration(in ConfigurationChange change, MonoTime now, bool isWanted = false)
     {
         bool isReplica = change.Kind == ConfigurationChangeKind.AddNonVoter
-            && _members.FindLatest(change.Server)?.Announcement is { } announced && ServerTraits.IsReadReplica(announced.Meta);
+            && _members.Table.FindLatest(change.Server)?.Announcement is { } announced
+            && ServerTraits.IsReadReplica(announced.Meta);
         AutopilotState? state = AutopilotStateAt(now);
-        return _raft!.ChangeConfiguration(
-            VoterRecord.Into(change, _raft.Configuration, state, isWanted, isReplica), now);
+        return _self.Raft.ChangeConfiguration(
+            VoterRecord.Into(change, _self.Raft.Configuration, state, isWanted, isReplica), now);
     }
 
     // An action has ended when the entry at its index is committed. If that entry has the action's term, it is the
@@ -145,18 +145,18 @@ public sealed partial class ServerNode
     {
         if (_actionId != 0 && _actionIndex == LogIndex.Zero)
         {
-            if (_raft!.TransferTarget.IsNone)
+            if (_self.Raft.TransferTarget.IsNone)
             {
                 ulong failed = _actionId;
                 _actionId = 0;
                 _autopilot.ActionCompleted(failed, false, TransferTimedOut, now);
             }
         }
-        else if (_actionId != 0 && _raft!.Commit >= _actionIndex)
+        else if (_actionId != 0 && _self.Raft.Commit >= _actionIndex)
         {
             ulong done = _actionId;
             _actionId = 0;
-            _autopilot.ActionCompleted(done, _raft.IsOfTerm(_actionIndex, _actionTerm), "", now);
+            _autopilot.ActionCompleted(done, _self.Raft.IsOfTerm(_actionIndex, _actionTerm), "", now);
         }
     }
 
@@ -164,7 +164,7 @@ public sealed partial class ServerNode
     // committed, because only one change can be pending.
     private void PruneAfterAdmission(MonoTime now)
     {
-        if (_admission != LogIndex.Zero && _raft!.Commit >= _admission)
+        if (_admission != LogIndex.Zero && _self.Raft.Commit >= _admission)
         {
             _admission = LogIndex.Zero;
             _autopilot.RequestPrune(now);
@@ -173,31 +173,30 @@ public sealed partial class ServerNode
 
     private AutopilotInputs Look(MonoTime now)
     {
-        RaftStatus status = _raft!.Status;
+        RaftStatus status = _self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
-        return _view.Gather(Id, status.Configuration, last, EffectiveSettings, now, WallTimeAt(now));
+        return _view.Gather(_self.Id, status.Configuration, last, EffectiveSettings, now, _self.WallTimeAt(now));
     }
 
     // Switches off the settings that need servers without a vote, if the engine does not support such servers.
-    private AutopilotConfig? EffectiveSettings => _state.Autopilot is { } settings && !HasNonVoters
+    private AutopilotConfig? EffectiveSettings => _state.Autopilot is { } settings && !_self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
         : _state.Autopilot;
 
-    private bool HasNonVoters => _engine is null or { HasNonVoters: true };
-
     private void ReportSilence(MonoTime now)
     {
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            switch (_detector.TakeChange(server, now))
+            switch (_members.Detector.TakeChange(server, now))
             {
                 case true:
-                    Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done),
-                        $"{Display(server.Id)} answers again", server.Id);
+                    _events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done),
+                        $"{_members.Display(server.Id)} answers again", server.Id);
                     break;
                 case false:
-                    Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
-                        $"{Display(server.Id)} was not heard for {_options.FailureTimeout}: it counts as failed", server.Id);
+                    _events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
+                        $"{_members.Display(server.Id)} was not heard for {_options.FailureTimeout}: it counts as failed",
+                            server.Id);
                     break;
             }
         }

@@ -13,15 +13,13 @@ public sealed partial class ServerNode
 
     private readonly Queue<(LogIndex Index, CommandId Command)> _resultsWanted = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
-    private readonly List<ServerId> _unreachable = [];
     private Told _told;
-    private LogIndex _recoveredThrough;
     private LogIndex _submitted;
     private LogIndex _applied;
 
     private void CarryOut(MonoTime now)
     {
-        if (_raft is null)
+        if (!_self.HasConsensus)
         {
             return;
         }
@@ -33,20 +31,20 @@ public sealed partial class ServerNode
             NoteLeadership(now);
             HandOverIfStopping(now);
             SettleTransfer(now);
-            while (!_failed && _raft.TryTakeReady(out Ready ready))
+            while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
             {
                 CarryOut(ready);
                 FollowUp(now);
             }
 
-            if (!_told.IsTrueOf(_raft))
+            if (!_told.IsTrueOf(_self.Raft))
             {
                 RaiseChanges(now);
             }
 
             isSettling = SettleLostWrites(now);
         }
-        while (!_failed && (Lead(now) || isSettling));
+        while (!_self.IsFailed && (Lead(now) || isSettling));
 
         if (_copies.Count > 0)
         {
@@ -66,19 +64,11 @@ public sealed partial class ServerNode
             _log.Append(batch with
             {
                 Sequence = batch.Sequence + FormingSequence,
-                Cluster = _isClusterUnsaved ? Cluster : null,
+                Cluster = _self.TakeUnsavedCluster(),
             });
-            _isClusterUnsaved = false;
         }
 
-        foreach (ref readonly RaftMessage message in ready.Messages)
-        {
-            if (!SendRaft(message) && message.Kind == RaftMessageKind.Append)
-            {
-                _unreachable.Add(message.To);
-            }
-        }
-
+        _outbox.SendAll(ready.Messages);
         foreach (ReadOnlyMemory<LogEntry> slice in ready.Committed)
         {
             foreach (ref readonly LogEntry entry in slice.Span)
@@ -102,17 +92,12 @@ public sealed partial class ServerNode
     // Does what must wait until the engine's output has been read.
     private void FollowUp(MonoTime now)
     {
-        foreach (ServerId server in _unreachable)
-        {
-            _raft!.ReportUnreachable(server, now);
-        }
-
-        _unreachable.Clear();
+        _outbox.ReportUnreachable(now);
         TakeOffer(now);
         if (_submitted > _applied && _forStateMachine.Count == 0 && !_isApplying)
         {
             _applied = _submitted;
-            _raft!.Applied(_applied, now);
+            _self.Raft.Applied(_applied, now);
             Adopt(now);
         }
         else if (_forStateMachine.Count > 0)
@@ -162,7 +147,7 @@ public sealed partial class ServerNode
 
         _isApplying = through < _lastHandedOver;
         _applied = LogIndex.Max(_applied, _isApplying ? through : LogIndex.Max(through, _submitted));
-        _raft!.Applied(_applied, now);
+        _self.Raft.Applied(_applied, now);
         Adopt(now);
     }
 
@@ -206,9 +191,9 @@ public sealed partial class ServerNode
     // Changes of the cluster itself are rare, and operators expect to see them on all servers.
     private void AnnounceCommit()
     {
-        foreach (ref readonly ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ref readonly ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            Raft?.AnnounceCommit(server.Id);
+            _self.BuiltIn?.AnnounceCommit(server.Id);
         }
     }
 
@@ -220,10 +205,10 @@ public sealed partial class ServerNode
             pending.IsCommitted = true;
         }
 
-        if (command.Id.Origin != Id)
+        if (command.Id.Origin != _self.Id)
         {
             // Its caller waits for the answer.
-            Raft?.AnnounceCommit(command.Id.Origin);
+            _self.BuiltIn?.AnnounceCommit(command.Id.Origin);
         }
 
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
@@ -269,13 +254,13 @@ public sealed partial class ServerNode
     // Reports new settings. Entries that were in the log at the start are applied again like all others, but they are not news.
     private void TellSettings(bool isWritten)
     {
-        if (isWritten && _state.ModifyIndex > _recoveredThrough)
+        if (isWritten && _state.ModifyIndex > _self.RecoveredThrough)
         {
             // As in Nomad, a body that contains only unknown names is not an error.
             bool isEmpty = _state.Autopilot == new AutopilotConfig();
             ReasonCode reason = isEmpty ? ReasonCode.EverySettingZero : ReasonCode.None;
             string warning = isEmpty ? ": every setting is now zero or false; names that do not exist were ignored" : "";
-            Raise(ServerEventKind.AutopilotConfigChanged, new(EventAction.ChangeSettings, EventPhase.Done, reason),
+            _events.Raise(ServerEventKind.AutopilotConfigChanged, new(EventAction.ChangeSettings, EventPhase.Done, reason),
                 $"autopilot configuration written at index {_state.ModifyIndex}{warning}");
         }
     }
@@ -283,7 +268,7 @@ public sealed partial class ServerNode
     private void RaiseChanges(MonoTime now)
     {
         Told last = _told;
-        Told status = Told.Of(_raft!);
+        Told status = Told.Of(_self.Raft);
         _told = status;
         if (status.Role != last.Role || status.Term != last.Term || status.Leader != last.Leader)
         {
@@ -293,13 +278,13 @@ public sealed partial class ServerNode
                 RaftRole.Follower => new(EventAction.Follow, EventPhase.Done),
                 _ => new(EventAction.Campaign, EventPhase.Issued),
             };
-            Raise(ServerEventKind.RoleChanged, code, status.Role switch
+            _events.Raise(ServerEventKind.RoleChanged, code, status.Role switch
             {
                 RaftRole.Leader => $"{_options.Name} leads in term {status.Term}",
                 RaftRole.Candidate => $"{_options.Name} asks for votes in term {status.Term}",
                 RaftRole.PreCandidate => $"{_options.Name} heard no leader and asks whether it could win an election",
                 _ when status.Leader.IsNone => $"{_options.Name} follows nobody in term {status.Term}",
-                _ => $"{_options.Name} follows {Display(status.Leader)} in term {status.Term}",
+                _ => $"{_options.Name} follows {_members.Display(status.Leader)} in term {status.Term}",
             }, status.Leader);
         }
 
@@ -307,8 +292,8 @@ public sealed partial class ServerNode
         if (status.ConfigurationIndex != last.ConfigurationIndex
             || !status.Configuration.Servers.SequenceEqual(last.Configuration.Servers))
         {
-            FollowPlaces(now);
-            Raise(ServerEventKind.ConfigurationChanged, new(EventAction.ChangeConfiguration, EventPhase.Done),
+            _members.FollowConfiguration(now);
+            _events.Raise(ServerEventKind.ConfigurationChanged, new(EventAction.ChangeConfiguration, EventPhase.Done),
                 $"configuration {status.ConfigurationIndex}: {Describe(status.Configuration)}");
             foreach (ref readonly ConfiguredServer server in last.Configuration.Servers)
             {
@@ -340,7 +325,7 @@ public sealed partial class ServerNode
         StringBuilder text = new();
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            text.Append(text.Length > 0 ? ", " : "").Append(Display(server.Id))
+            text.Append(text.Length > 0 ? ", " : "").Append(_members.Display(server.Id))
                 .Append(server.Suffrage == Suffrage.Voter ? "" : " (non-voter)");
         }
 

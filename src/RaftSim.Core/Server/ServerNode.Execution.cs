@@ -15,14 +15,14 @@ public sealed partial class ServerNode
         switch (pending.Request)
         {
             case ProposeRequest { Session: null } propose:
-                Propose(pending, new UserCommand(propose.Payload) { Id = pending.Command, Time = WallTimeAt(now) }, now);
+                Propose(pending, new UserCommand(propose.Payload) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
                 break;
             case ProposeRequest or OpenSessionRequest or KeepSessionRequest or CloseSessionRequest:
                 ProposeInSession(pending, now);
                 break;
             case SetAutopilotConfigRequest set:
                 Propose(pending,
-                    new SetAutopilotCommand(set.Config, set.Cas) { Id = pending.Command, Time = WallTimeAt(now) }, now);
+                    new SetAutopilotCommand(set.Config, set.Cas) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
                 break;
             case RemoveServerRequest remove:
                 RemoveServer(pending, remove, now);
@@ -33,7 +33,8 @@ public sealed partial class ServerNode
             case WriteRecordsRequest write:
                 if (!IsWaitingForVersions(pending))
                 {
-                    Propose(pending, new WriteRecordsCommand(write.Writes) { Id = pending.Command, Time = WallTimeAt(now) }, now);
+                    Propose(pending,
+                        new WriteRecordsCommand(write.Writes) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
                 }
 
                 break;
@@ -65,7 +66,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        ProposeOutcome outcome = _raft!.Propose([new Proposal(bytes)], now);
+        ProposeOutcome outcome = _self.Raft.Propose([new Proposal(bytes)], now);
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
@@ -82,17 +83,17 @@ public sealed partial class ServerNode
 
     private void RemoveServer(PendingRequest pending, RemoveServerRequest request, MonoTime now)
     {
-        if (!TryFindServer(_raft!.Configuration, request.Id, request.Address, out ConfiguredServer server))
+        if (!TryFindServer(_self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer server))
         {
             // Until its removal is committed, the server is still a member: another leader may have it in its configuration.
-            if (TryFindServer(_raft.SettledConfiguration, request.Id, request.Address, out _))
+            if (TryFindServer(_self.Raft.SettledConfiguration, request.Id, request.Address, out _))
             {
                 pending.Obstacle = TextOf(ProposeResult.ChangePending);
                 return;
             }
 
             // An operator gives up a server that autopilot has removed.
-            if (request.Id is { Length: > 0 } id && _raft.Configuration.FindAbsent(new(id)) is not null)
+            if (request.Id is { Length: > 0 } id && _self.Raft.Configuration.FindAbsent(new(id)) is not null)
             {
                 Change(pending, new ConfigurationChange(ConfigurationChangeKind.Remove, new(id)), now);
                 return;
@@ -114,15 +115,15 @@ public sealed partial class ServerNode
     // answered before the request may have stopped since. Returns null if enough do.
     private string? WhyMajorityIsLost(PendingRequest pending, in ConfiguredServer removed)
     {
-        Configuration configuration = _raft!.Configuration;
+        Configuration configuration = _self.Raft.Configuration;
         int voters = configuration.VoterCount - 1;
         if (removed.Suffrage != Suffrage.Voter || voters == 0)
         {
             return null;
         }
 
-        int alive = removed.Id != Id && configuration.IsVoter(Id) ? 1 : 0;
-        foreach (ProgressStatus other in _raft.GetProgress())
+        int alive = removed.Id != _self.Id && configuration.IsVoter(_self.Id) ? 1 : 0;
+        foreach (ProgressStatus other in _self.Raft.GetProgress())
         {
             bool isAlive = other.LastContact is { } answered && answered > AskedAt(pending);
             alive += isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server) ? 1 : 0;
@@ -139,17 +140,17 @@ public sealed partial class ServerNode
     // from the request on.
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
-        string alive = $"{Display(server.Id)} is alive, and only a failed server can be forced to leave: stop it first";
+        string alive = $"{_members.Display(server.Id)} is alive, and only a failed server can be forced to leave: stop it first";
         MonoTime askedAt = AskedAt(pending);
-        MonoTime? answeredAt = _members.Find(server.Id, server.Disk, _places!.AddressOf(server))?.AnsweredAt;
-        if (server.Id == Id || answeredAt > askedAt)
+        MonoTime? answeredAt = _members.Table.Find(server.Id, server.Disk, _members.AddressOf(server))?.AnsweredAt;
+        if (server.Id == _self.Id || answeredAt > askedAt)
         {
             Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
             return false;
         }
 
         pending.Obstacle = alive;
-        return now - askedAt >= _options.ElectionTimeout || !_detector.IsAlive(server, now);
+        return now - askedAt >= _options.ElectionTimeout || !_members.IsAlive(server, now);
     }
 
     private MonoTime AskedAt(PendingRequest pending) => pending.HoldUntil + (_options.RpcHoldTimeout * -1);
@@ -229,18 +230,4 @@ public sealed partial class ServerNode
         GetRecordsRequest get => _state.Records.Read(get),
         _ => throw new InvariantException($"{request.GetType().Name} cannot be answered locally"),
     };
-
-    /// <summary>
-    /// Corrects the wall clock. The times that autopilot has recorded are corrected, too, so that no span of time changes.
-    /// </summary>
-    /// <param name="origin">The corrected wall clock at <see cref="MonoTime"/> 0.</param>
-    public void SetWallClock(WallTime origin)
-    {
-        Duration correction = origin - _wallClockOrigin;
-        _wallClockOrigin = origin;
-        _autopilot.CorrectWallClock(correction);
-        _history.CorrectWallClock(correction);
-    }
-
-    private WallTime WallTimeAt(MonoTime now) => _wallClockOrigin + new Duration(now.Nanos);
 }

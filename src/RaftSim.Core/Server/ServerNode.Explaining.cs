@@ -11,8 +11,8 @@ public sealed partial class ServerNode
     // The name is stored now, because the server can no longer be named after it is removed and forgotten.
     private void Remember(AutopilotEvent told, MonoTime now)
     {
-        string name = told.Server.IsNone ? "" : _names.At(AddressOf(told.Server));
-        _history.Add(new(WallTimeAt(now), told.Kind, told.Server, name, told.Text));
+        string name = told.Server.IsNone ? "" : _members.Names.At(_members.AddressOf(told.Server));
+        _history.Add(new(_self.WallTimeAt(now), told.Kind, told.Server, name, told.Text));
     }
 
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
@@ -34,7 +34,7 @@ public sealed partial class ServerNode
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
-        if (!HasNonVoters && _state.Autopilot is { } settings)
+        if (!_self.HasNonVoters && _state.Autopilot is { } settings)
         {
             const string NoEffect = "has no effect: the engine has no servers without a vote";
             problems.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
@@ -44,12 +44,12 @@ public sealed partial class ServerNode
         return string.Join("; ", problems);
     }
 
-    private bool IsDiskFull(ServerId id) => id == Id ? _isToldFull : _members.FindLatest(id)?.IsDiskFull == true;
+    private bool IsDiskFull(ServerId id) => id == _self.Id ? _isToldFull : _members.Table.FindLatest(id)?.IsDiskFull == true;
 
     // All other requests get Nomad's text. A request for an explanation is answered with the reason why there is no leader.
     private ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now)
     {
-        if (pending.Request is not GetAutopilotExplanationRequest || !IsStarted)
+        if (pending.Request is not GetAutopilotExplanationRequest || !_self.IsStarted)
         {
             return NoLeader;
         }
@@ -57,12 +57,12 @@ public sealed partial class ServerNode
         // Without a leader, every server announces itself to all others, so each one should have been heard recently.
         Duration patience = _options.AnnounceInterval * 3;
         List<string> silent = [];
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            bool isHeard = _members.Find(server.Id, server.Disk) is { } member && now - member.HeardAt <= patience;
-            if (server.Suffrage == Suffrage.Voter && server.Id != Id && !isHeard)
+            bool isHeard = _members.Find(server) is { } member && now - member.HeardAt <= patience;
+            if (server.Suffrage == Suffrage.Voter && server.Id != _self.Id && !isHeard)
             {
-                silent.Add($"{Display(server.Id)} ({server.Address})");
+                silent.Add($"{_members.Display(server.Id)} ({server.Address})");
             }
         }
 
@@ -72,7 +72,7 @@ public sealed partial class ServerNode
             causes.Add($"no answer from the voters {string.Join(", ", silent)}");
         }
 
-        if (_raft.IsDisplaced && _raft.Configuration.TryFind(Id, out ConfiguredServer own))
+        if (_self.Raft.IsDisplaced && _self.Raft.Configuration.TryFind(_self.Id, out ConfiguredServer own))
         {
             causes.Add($"{_options.Name} runs at {_options.Address} and was at {own.Address}, where its original may still be");
         }

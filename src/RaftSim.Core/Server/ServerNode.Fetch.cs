@@ -26,7 +26,7 @@ public sealed partial class ServerNode
             || current.Last != request.Last
             || (!request.Id.IsNone && request.Id != current.Id))
         {
-            StoredSnapshot gone = new(request.Id, Cluster, request.Last, 0);
+            StoredSnapshot gone = new(request.Id, _self.Cluster, request.Last, 0);
             SendChunk(envelope, new SnapshotChunk(gone, request.Chunk, default, 0));
             return;
         }
@@ -34,7 +34,7 @@ public sealed partial class ServerNode
         _servedUntil = now + SnapshotPatience;
         if (_serving.Count < ServingMax && request.Chunk < _snapshots.CurrentChunks)
         {
-            ulong tag = ++_lastNumber;
+            ulong tag = _identities.NextNumber();
             SnapshotChunk answer = new(current, request.Chunk, default, _snapshots.CurrentChunks);
             _serving.Add(tag, (envelope, answer));
             _snapshots.Read(request.Chunk, tag);
@@ -50,7 +50,7 @@ public sealed partial class ServerNode
     }
 
     private void SendChunk(in Envelope asker, SnapshotChunk chunk) =>
-        Send(asker.From, asker.FromDisk, asker.FromAddress, Lane.Bulk, ServerMessage.Of(chunk));
+        _outbox.Answer(asker, Lane.Bulk, ServerMessage.Of(chunk));
 
     // ---- The server that needs the snapshot ----
 
@@ -97,7 +97,7 @@ public sealed partial class ServerNode
         while (fetch.TryNextToAsk(out ulong chunk))
         {
             SnapshotRequest request = new(fetch.Snapshot?.Id ?? default, fetch.Last, chunk);
-            SendToLeader(fetch.From, Lane.Control, ServerMessage.Of(request));
+            _outbox.SendToLeader(fetch.From, Lane.Control, ServerMessage.Of(request));
         }
     }
 
@@ -108,7 +108,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (now >= fetch.GiveUpAt || _raft!.Commit >= fetch.Last.Index)
+        if (now >= fetch.GiveUpAt || _self.Raft.Commit >= fetch.Last.Index)
         {
             AbandonFetch();
             return;
@@ -126,7 +126,7 @@ public sealed partial class ServerNode
         }
 
         ulong taken = fetch.Taken;
-        if (chunk.Snapshot.Cluster != Cluster || !fetch.TryTake(chunk))
+        if (chunk.Snapshot.Cluster != _self.Cluster || !fetch.TryTake(chunk))
         {
             // The sender has another snapshot by now, and its next offer is for that one.
             AbandonFetch();

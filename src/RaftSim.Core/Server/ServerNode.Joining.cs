@@ -22,9 +22,9 @@ public sealed partial class ServerNode
 
     private bool MayForm => !_options.WaitToJoin && _options.Join.Count == 0 && !_asksToJoin && _joinAttempts.Count == 0;
 
-    private JoinIntent Intent => _asksToJoin || (IsEmpty && _hasMetCluster) ? JoinIntent.Asks : JoinIntent.None;
+    private JoinIntent Intent => _asksToJoin || (_self.IsEmpty && _hasMetCluster) ? JoinIntent.Asks : JoinIntent.None;
 
-    private bool IsMember => !_raft!.Leader.IsNone && _raft.Configuration.Contains(Id);
+    private bool IsMember => !_self.Raft.Leader.IsNone && _self.Raft.Configuration.Contains(_self.Id);
 
     private void BeginToJoin()
     {
@@ -42,10 +42,10 @@ public sealed partial class ServerNode
     {
         ForgetSilentFormerCluster(now);
         _asksToJoin &= !IsMember;
-        _firstJoin = IsEmpty ? _firstJoin : null;
-        if (now - _startedAt >= _options.FailureTimeout && _firstJoin?.Conclude() is { Joined: 0 } outcome)
+        _firstJoin = _self.IsEmpty ? _firstJoin : null;
+        if (now - _self.StartedAt >= _options.FailureTimeout && _firstJoin?.Conclude() is { Joined: 0 } outcome)
         {
-            RefuseOnce(EventAction.JoinCluster, ReasonCode.Unavailable,
+            _events.RefuseOnce(EventAction.JoinCluster, ReasonCode.Unavailable,
                 $"{_options.Name} has not joined a cluster yet: {outcome.Error}", default);
         }
     }
@@ -62,7 +62,7 @@ public sealed partial class ServerNode
             return JoinIntent.Invites;
         }
 
-        bool mayBeMember = !IsEmpty && _raft!.Configuration.Contains(Id) && !IsLongLeaderless(now);
+        bool mayBeMember = !_self.IsEmpty && _self.Raft.Configuration.Contains(_self.Id) && !_members.IsLongLeaderless(now);
         return mayBeMember ? JoinIntent.None : JoinIntent.Asks;
     }
 
@@ -75,9 +75,9 @@ public sealed partial class ServerNode
             Announce(contact, wantsAnswer);
         }
 
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            if (server.Id != Id && !_first!.IsListed(server.Address) && !_contacts.Contains(server.Address))
+            if (server.Id != _self.Id && !_members.IsListed(server.Address) && !_contacts.Contains(server.Address))
             {
                 Announce(server.Address, wantsAnswer);
             }
@@ -98,7 +98,7 @@ public sealed partial class ServerNode
         }
 
         attempt.Settle((id, disk) =>
-            IsMember && _raft!.Configuration.TryFind(id, out ConfiguredServer server) && server.Disk == disk);
+            IsMember && _self.Raft.Configuration.TryFind(id, out ConfiguredServer server) && server.Disk == disk);
         if (attempt.IsSettled)
         {
             Complete(pending, ConcludeJoin(attempt));
@@ -193,14 +193,14 @@ public sealed partial class ServerNode
 
     // A name that is the server's own has no better record, and its connections may carry votes.
     private bool TryNextRecord(ServerAddress asked, in Envelope answer) =>
-        !asked.IsSameAs(answer.FromAddress) && _transport.Reroute(asked);
+        !asked.IsSameAs(answer.FromAddress) && _outbox.Reroute(asked);
 
     // Handles a message from this server to itself: an address to join may be another name for its own one.
     private void HearItself(in Envelope envelope)
     {
         ServerAddress address = envelope.ToAddress;
         string text = $"{address} is {_options.Name} itself";
-        bool isFinal = !_transport.Reroute(address);
+        bool isFinal = !_outbox.Reroute(address);
         ForAllJoins(attempt => attempt.Objected(address, text, isFinal));
     }
 
@@ -231,7 +231,7 @@ public sealed partial class ServerNode
     {
         _joinAttempts.ForEach(attempt => attempt.Objected(asked, objection.Text, isFinal));
         _firstJoin?.Met(new PeerIdentity(asked, subject, default));
-        RefuseOnce(EventAction.JoinCluster, objection.Reason, $"no join: {objection.Text}", subject);
+        _events.RefuseOnce(EventAction.JoinCluster, objection.Reason, $"no join: {objection.Text}", subject);
     }
 
     // Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to
@@ -251,9 +251,9 @@ public sealed partial class ServerNode
                 + $"{_options.Name} speaks version {AutopilotView.RaftProtocol}");
         }
 
-        return !IsEmpty && !other.IsEmpty && envelope.Cluster != Cluster
+        return !_self.IsEmpty && !other.IsEmpty && envelope.Cluster != _self.Cluster
             ? (ReasonCode.OtherCluster,
-                $"{who} has a log of cluster {envelope.Cluster}, and {_options.Name} of cluster {Cluster}")
+                $"{who} has a log of cluster {envelope.Cluster}, and {_options.Name} of cluster {_self.Cluster}")
             : null;
     }
 }

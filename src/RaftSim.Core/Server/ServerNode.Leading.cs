@@ -12,7 +12,7 @@ public sealed partial class ServerNode
     // No process listens at the address any longer.
     private void TakeRefusal(ServerAddress address, MonoTime now)
     {
-        if (Raft is { Leader: { IsNone: false } leader } raft && AddressOf(leader) == address)
+        if (_self.BuiltIn is { Leader: { IsNone: false } leader } raft && _members.AddressOf(leader) == address)
         {
             raft.NoteStopped(leader, now);
         }
@@ -20,7 +20,7 @@ public sealed partial class ServerNode
 
     private void NoteLeadership(MonoTime now)
     {
-        Term? leads = _raft!.Role == RaftRole.Leader ? _raft.Term : null;
+        Term? leads = _self.Raft.Role == RaftRole.Leader ? _self.Raft.Term : null;
         if (leads == _leadingTerm)
         {
             return;
@@ -36,10 +36,8 @@ public sealed partial class ServerNode
         _leadingTerm = leads;
         if (leads is { } term)
         {
-            _leadsSince = now;
             _taken.Begin(term);
-            _roster.BeginTerm();
-            _detector.BeginTerm(Id, now);
+            _members.BeginTerm(now);
             ClusterTimeAt(now);
         }
 
@@ -55,7 +53,7 @@ public sealed partial class ServerNode
     // Returns true if something was done that may have produced new output of the Raft engine.
     private bool Lead(MonoTime now)
     {
-        if (_leadingTerm is null || _raft!.Role != RaftRole.Leader)
+        if (_leadingTerm is null || _self.Raft.Role != RaftRole.Leader)
         {
             return _leadingTerm is not null;
         }
@@ -75,7 +73,7 @@ public sealed partial class ServerNode
     private bool BecomeReady(MonoTime now)
     {
         bool acted = false;
-        if (!_isReady && _raft!.HasCommittedThisTerm)
+        if (!_isReady && _self.Raft.HasCommittedThisTerm)
         {
             _isReady = true;
 
@@ -87,8 +85,9 @@ public sealed partial class ServerNode
 
         if (_isReady && _state.Autopilot is null && !_isInitializing)
         {
-            InitializeAutopilotCommand first = new(_options.InitialAutopilot) { Id = NextCommand(), Time = WallTimeAt(now) };
-            ProposeOutcome outcome = _raft!.Propose([new Proposal(Wire.WireCodec.EncodeCommand(first))], now);
+            InitializeAutopilotCommand first =
+                new(_options.InitialAutopilot) { Id = _identities.NextCommand(_self.Id), Time = _self.WallTimeAt(now) };
+            ProposeOutcome outcome = _self.Raft.Propose([new Proposal(Wire.WireCodec.EncodeCommand(first))], now);
             _isInitializing = outcome.IsAccepted;
             acted |= outcome.IsAccepted;
         }

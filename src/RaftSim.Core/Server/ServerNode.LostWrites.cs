@@ -26,9 +26,9 @@ public sealed partial class ServerNode
 
     private void NoteLeader(MonoTime now)
     {
-        if (!_raft!.Leader.IsNone && _raft.Term != _ledTerm)
+        if (!_self.Raft.Leader.IsNone && _self.Raft.Term != _ledTerm)
         {
-            _ledTerm = _raft.Term;
+            _ledTerm = _self.Raft.Term;
             _overdueAt = now + _options.ElectionTimeout;
             ScheduleCheck(now);
         }
@@ -109,7 +109,7 @@ public sealed partial class ServerNode
     // entry, it proposes the forwarded command again. So the answer is left to that server. If it runs this build, it
     // answers that nothing was done.
     private bool MayBeProposedAgain(PendingRequest pending) =>
-        _raft!.Leader == pending.SentTo && (_committedTermBefore > pending.Term || _committedTerm < _raft.Term);
+        _self.Raft.Leader == pending.SentTo && (_committedTermBefore > pending.Term || _committedTerm < _self.Raft.Term);
 
     // Whether another server has led for an election timeout, and the outcome of a write is still not known.
     private bool IsOverdue(PendingRequest pending, MonoTime now)

@@ -11,7 +11,7 @@ public sealed partial class ServerNode
 
     private void Receive(in Envelope received, MonoTime now)
     {
-        if (_raft is null || _forming is not null)
+        if (!_self.HasConsensus || _forming is not null)
         {
             return;
         }
@@ -19,7 +19,7 @@ public sealed partial class ServerNode
         if (received.Message.Body is Announcement { NotAt: { IsNone: false } misrouted }
             && received.ToAddress.IsSameAs(_options.Address))
         {
-            _transport.Reroute(misrouted);
+            _outbox.Reroute(misrouted);
             return;
         }
 
@@ -29,7 +29,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (received.From == Id)
+        if (received.From == _self.Id)
         {
             MeetTwin(received, now);
             return;
@@ -58,7 +58,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        Member member = _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
+        Member member = _members.Heard(envelope, now);
         member.AnsweredAt = IsAnswer(envelope.Message) ? now : member.AnsweredAt;
         switch (envelope.Message.Kind)
         {
@@ -84,7 +84,7 @@ public sealed partial class ServerNode
                 TakeChunk(envelope, (SnapshotChunk)envelope.Message.Body!, now);
                 break;
             default:
-                RefuseOnce(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
+                _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
                     $"a message of an unknown kind came from {envelope.FromAddress}", envelope.From);
                 break;
         }
@@ -93,26 +93,26 @@ public sealed partial class ServerNode
     // A message to this server's former self, which had another disk, is not for this server: it must not vote or
     // answer in that name.
     private bool IsForThisServer(in Envelope envelope) =>
-        (envelope.To.IsNone || envelope.To == Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == Disk);
+        (envelope.To.IsNone || envelope.To == _self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == _self.Disk);
 
     private bool IsOfThisCluster(in Envelope envelope)
     {
-        if (envelope.Cluster == Cluster)
+        if (envelope.Cluster == _self.Cluster)
         {
-            return !Cluster.IsNone;
+            return !_self.Cluster.IsNone;
         }
 
         // Before a leader adds a former member again, it asks whether that server answers. The server may have
         // forgotten the cluster in a crash.
         bool isCalledByName = envelope.Message.Kind is ServerMessageKind.Raft or ServerMessageKind.StatsRequest
-            && envelope.To == Id && envelope.ToDisk == Disk && !envelope.Cluster.IsNone;
-        if (isCalledByName && IsEmpty)
+            && envelope.To == _self.Id && envelope.ToDisk == _self.Disk && !envelope.Cluster.IsNone;
+        if (isCalledByName && _self.IsEmpty)
         {
             Join(envelope.Cluster);
             return true;
         }
 
-        RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, Cluster.IsNone
+        _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, _self.Cluster.IsNone
             ? $"{_options.Name} waits to be let in by the cluster {envelope.Cluster}"
             : $"{envelope.FromAddress} belongs to another cluster, {envelope.Cluster}", envelope.From);
         return false;
@@ -129,72 +129,17 @@ public sealed partial class ServerNode
     private void TakeRaftMessage(in Envelope envelope, MonoTime now)
     {
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        if (message.From != envelope.From || message.To != Id)
+        if (message.From != envelope.From || message.To != _self.Id)
         {
             return;
         }
 
         if (IsFromItsPlace(envelope, message))
         {
-            _raft!.Receive(message with { Disk = envelope.FromDisk }, now);
-            NoteLeaderPlace(envelope, message);
+            _self.Raft.Receive(message with { Disk = envelope.FromDisk }, now);
+            _members.NoteLeaderPlace(envelope, message);
         }
     }
-
-    private bool Send(ServerId to, DiskId disk, ServerAddress address, Lane lane, ServerMessage message) =>
-        _transport.TrySend(new Envelope
-        {
-            Cluster = Cluster,
-            From = Id,
-            FromDisk = Disk,
-            FromAddress = _options.Address,
-            To = to,
-            ToDisk = disk,
-            ToAddress = address,
-            Lane = lane,
-            Message = message,
-        });
-
-    // Sends a reply only to the server that asked, not to a former or later self of it. The configuration that this
-    // server knows may be older, or newer, than the request.
-    private bool SendRaft(in RaftMessage message)
-    {
-        Lane lane = message.Kind == RaftMessageKind.Append ? Lane.Bulk : Lane.Control;
-        if (message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote)
-        {
-            // Only a candidate at its configured address can refer to the entry that added it.
-            ConfiguredServer own = OwnEntry;
-            LogIndex addedAt = _places!.AddressLeft(own).IsNone ? own.AddedAt : LogIndex.Zero;
-            return SendTo(message.To, lane, ServerMessage.Of(message with { AddedAt = addedAt }));
-        }
-
-        if (!message.Disk.IsNone && _members.Find(message.To, message.Disk) is { } asker)
-        {
-            return Send(asker.Id, asker.Disk, asker.Address, lane, ServerMessage.Of(message));
-        }
-
-        // This acknowledgement does not answer a message: a snapshot was installed.
-        return message.Kind == RaftMessageKind.AppendReply
-            ? SendToLeader(message.To, lane, ServerMessage.Of(message))
-            : SendTo(message.To, lane, ServerMessage.Of(message));
-    }
-
-    // Servers outside the configuration, such as a candidate that was removed, are addressed where they were last heard.
-    private bool SendTo(ServerId id, Lane lane, ServerMessage message)
-    {
-        if (_raft!.Configuration.TryFind(id, out ConfiguredServer server))
-        {
-            return Send(server.Id, server.Disk, _places!.AddressOf(server), lane, message);
-        }
-
-        return _members.FindLatest(id) is { } member && Send(member.Id, member.Disk, member.Address, lane, message);
-    }
-
-    // Sends a message to the address at which the leader was last heard. A server that is catching up may only know an
-    // old configuration.
-    private bool SendToLeader(ServerId id, Lane lane, ServerMessage message) => FindLeader(id) is { } leader
-        ? Send(leader.Id, leader.Disk, leader.Address, lane, message)
-        : SendTo(id, lane, message);
 
     private void AnnounceItself(MonoTime now)
     {
@@ -202,10 +147,10 @@ public sealed partial class ServerNode
         _announceAt = isRegular ? now + _options.AnnounceInterval : _announceAt;
         _tellNewsAt = MonoTime.Never;
         _log.MarkIfIdle();
-        RaftStatus status = _raft!.Status;
-        JudgeOwnPlace(now);
+        RaftStatus status = _self.Raft.Status;
+        _members.JudgeOwnPlace(now);
         FollowJoin(now);
-        if (status.Role == RaftRole.Leader && _engine is not null)
+        if (status.Role == RaftRole.Leader && _self.HasOtherEngine)
         {
             CallSilentServers(now);
         }
@@ -216,15 +161,16 @@ public sealed partial class ServerNode
         }
 
         // If this server is a copy, the original answers there.
-        if (_places!.AddressLeft(OwnEntry) is { IsNone: false } configured)
+        if (_members.Places.AddressLeft(_members.OwnEntry) is { IsNone: false } configured)
         {
             Announce(configured, wantsAnswer: true);
         }
 
         // Without the leader's roster, this server learns of the others only from their answers.
-        bool wantsAnswer = IsEmpty || !_hasAnnounced || _asksToJoin || IsLongLeaderless(now) || now >= _roster.MissingSince;
+        bool wantsAnswer = _self.IsEmpty || !_hasAnnounced || _asksToJoin || _members.IsLongLeaderless(now)
+            || now >= _members.Roster.MissingSince;
         _hasAnnounced = true;
-        if (!status.Leader.IsNone && !wantsAnswer && AddressOf(status.Leader) is { IsNone: false } leader)
+        if (!status.Leader.IsNone && !wantsAnswer && _members.AddressOf(status.Leader) is { IsNone: false } leader)
         {
             Announce(leader, wantsAnswer: false);
             return;
@@ -249,9 +195,9 @@ public sealed partial class ServerNode
         Announce(address, Describe(address) with { WantsAnswer = wantsAnswer });
 
     private void Announce(ServerAddress address, Announcement announcement) =>
-        Send(default, default, address, Lane.Datagram, ServerMessage.Of(announcement));
+        _outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(announcement));
 
-    private Announcement Describe(ServerAddress receiver) => Describe(receiver, OwnEntry);
+    private Announcement Describe(ServerAddress receiver) => Describe(receiver, _members.OwnEntry);
 
     private Announcement Describe(ServerAddress receiver, in ConfiguredServer own) => new()
     {
@@ -260,11 +206,11 @@ public sealed partial class ServerNode
         Version = _options.Version,
         RaftProtocol = AutopilotView.RaftProtocol,
         Meta = _options.Meta,
-        IsEmpty = IsEmpty,
+        IsEmpty = _self.IsEmpty,
         PeerListHash = _first!.ListHash,
         Met = AgreesToForm && receiver.IsSameAs(_first.Writer) ? _first.MetPeers : [],
         AddedAt = own.AddedAt,
-        ConfiguredAddress = _places!.AddressLeft(own),
+        ConfiguredAddress = _members.Places.AddressLeft(own),
         Intent = Intent,
         CommandLevel = ClusterCommand.SessionGapsLevel,
     };
@@ -276,7 +222,7 @@ public sealed partial class ServerNode
         Announce(envelope.FromAddress, Describe(envelope.FromAddress) with
         {
             AskedAt = isAboutJoin ? envelope.ToAddress : default,
-            LeaderAt = _raft!.Leader.IsNone ? default : AddressOf(_raft.Leader),
+            LeaderAt = _self.Raft.Leader.IsNone ? default : _members.AddressOf(_self.Raft.Leader),
             Rejection = rejection,
         });
     }
@@ -295,7 +241,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        Member member = _members.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
+        Member member = _members.Heard(envelope, now);
         if (!string.Equals(member.Announcement?.Name, announcement.Name, StringComparison.Ordinal))
         {
             ReportNamesake(envelope, announcement);
@@ -308,22 +254,22 @@ public sealed partial class ServerNode
         }
 
         // A server that was away for long may know only followers. Only the leader can add it again at a new address.
-        if (!announcement.LeaderAt.IsNone && !IsEmpty && _raft!.Leader.IsNone)
+        if (!announcement.LeaderAt.IsNone && !_self.IsEmpty && _self.Raft.Leader.IsNone)
         {
             AddContact(announcement.LeaderAt);
         }
 
         PeerIdentity identity = new(envelope.FromAddress, envelope.From, envelope.FromDisk);
         bool isNews = _first!.Heard(identity, announcement);
-        _hasMetCluster |= !announcement.IsEmpty && _first.IsListed(envelope.FromAddress);
+        _hasMetCluster |= !announcement.IsEmpty && _members.IsListed(envelope.FromAddress);
         if (announcement.WantsAnswer)
         {
             Answer(envelope, announcement);
         }
 
-        if (!IsEmpty)
+        if (!_self.IsEmpty)
         {
-            if (!IsInPlace(envelope, now))
+            if (!_members.IsInPlace(envelope, now))
             {
                 Welcome(envelope, announcement, now);
             }
@@ -339,7 +285,7 @@ public sealed partial class ServerNode
         // separate message for each one. All other servers are informed only at the usual times: among hundreds of
         // servers, each would otherwise write to all others after every change.
         _tellNewsAt = isNews ? MonoTime.Min(_tellNewsAt, now + (_options.AnnounceInterval / 50)) : _tellNewsAt;
-        if (MayForm && (announcement.Intent != JoinIntent.Asks || _first.IsListed(envelope.FromAddress)))
+        if (MayForm && (announcement.Intent != JoinIntent.Asks || _members.IsListed(envelope.FromAddress)))
         {
             ReportObstacleToForming(envelope, announcement);
             TryForm(now);
@@ -350,13 +296,13 @@ public sealed partial class ServerNode
     {
         if (!string.Equals(announcement.Region, _options.Region, StringComparison.Ordinal))
         {
-            RefuseOnce(EventAction.FormCluster, ReasonCode.OtherRegion,
+            _events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherRegion,
                 $"{announcement.Name} at {envelope.FromAddress} is of region {announcement.Region}, not "
                 + $"{_options.Region}: no cluster forms with it", envelope.From);
         }
         else if (announcement.PeerListHash != _first!.ListHash)
         {
-            RefuseOnce(EventAction.FormCluster, ReasonCode.OtherPeers,
+            _events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherPeers,
                 $"{announcement.Name} at {envelope.FromAddress} was told of other servers than "
                 + string.Join(", ", _first.Listed) + ": no cluster forms before the lists are the same", envelope.From);
         }
@@ -367,16 +313,16 @@ public sealed partial class ServerNode
     // must be emptied, or put back where it belongs.
     private bool IsStranger(in Envelope envelope, Announcement announcement)
     {
-        if (IsEmpty || announcement.IsEmpty || envelope.Cluster == Cluster)
+        if (_self.IsEmpty || announcement.IsEmpty || envelope.Cluster == _self.Cluster)
         {
             return false;
         }
 
         if (announcement.AskedAt.IsNone && announcement.Intent != JoinIntent.Invites)
         {
-            bool isAtMembersAddress = _raft!.Configuration.Servers.ToArray().Select(static server => server.Address)
+            bool isAtMembersAddress = _self.Raft.Configuration.Servers.ToArray().Select(static server => server.Address)
                 .Any(envelope.FromAddress.IsSameAs);
-            RefuseOnce(EventAction.AddServer, ReasonCode.OtherCluster,
+            _events.RefuseOnce(EventAction.AddServer, ReasonCode.OtherCluster,
                 $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}: "
                 + "it is not let in"
                 + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinInstead}" : ""),
@@ -389,17 +335,5 @@ public sealed partial class ServerNode
         }
 
         return true;
-    }
-
-    private ServerAddress AddressOf(ServerId id)
-    {
-        if (id == _raft!.Leader && _leaderPlace?.Id == id)
-        {
-            return _leaderPlace.Address;
-        }
-
-        return _raft.Configuration.TryFind(id, out ConfiguredServer server)
-            ? _places!.AddressOf(server)
-            : _members.FindLatest(id)?.Address ?? default;
     }
 }

@@ -45,7 +45,7 @@ public sealed partial class ServerNode
             else if (_verifying.Restore != request.Step.Restore)
             {
                 // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
-                Complete(pending, _replicated.Restoring!.Term < _raft!.Term
+                Complete(pending, _replicated.Restoring!.Term < _self.Raft.Term
                     ? RestoreGone
                     : new ErrorReply(ServerErrorKind.Refused, $"restore {request.Step.Restore} was not verified"));
             }
@@ -53,7 +53,8 @@ public sealed partial class ServerNode
             return;
         }
 
-        Propose(pending, new RestoreCommand(request.Step, request.Payload) { Id = pending.Command, Time = WallTimeAt(now) }, now);
+        Propose(pending,
+            new RestoreCommand(request.Step, request.Payload) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
     }
 
     private void NoteStep(RestoreCommand command, LogIndex index)
@@ -98,7 +99,7 @@ public sealed partial class ServerNode
         }
     }
 
-    private void TellDropped(string reason) => Raise(
+    private void TellDropped(string reason) => _events.Raise(
         ServerEventKind.Snapshot,
         new(EventAction.RestoreState, EventPhase.Dropped),
         $"an unfinished restore was dropped: {reason}");
@@ -107,9 +108,9 @@ public sealed partial class ServerNode
     {
         // A snapshot is due, because the log now contains the whole state once more, and so does the memory.
         _isSnapshotWanted = true;
-        if (index > _recoveredThrough)
+        if (index > _self.RecoveredThrough)
         {
-            Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),
+            _events.Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),
                 $"the replicated state was replaced by a saved one at index {index}");
         }
     }
@@ -138,9 +139,9 @@ public sealed partial class ServerNode
         TellDropped("it paused for too long");
         RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Name), default)
         {
-            Id = NextCommand(),
-            Time = WallTimeAt(now),
+            Id = _identities.NextCommand(_self.Id),
+            Time = _self.WallTimeAt(now),
         };
-        return _raft!.Propose([new Proposal(WireCodec.EncodeCommand(abandon))], now).IsAccepted;
+        return _self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(abandon))], now).IsAccepted;
     }
 }

@@ -56,10 +56,10 @@ public sealed partial class ServerNode
             Drop(_copies[0]);
         }
 
-        SnapshotHandle handle = _raft!.DescribeSnapshot(_submitted);
+        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_submitted);
         StateCopy copy = new(
-            _identities.NextUInt64() | 1,
-            ++_lastNumber,
+            _identities.NewCopyName(),
+            _identities.NextNumber(),
             handle.Last,
             _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration));
         _copies.Add(copy);

@@ -6,23 +6,9 @@ namespace RaftSim.Server;
 // docs/decisions/0008-one-identity-one-place.md.
 public sealed partial class ServerNode
 {
-    private MemberPlaces? _places;
-    private MonoTime _startedAt;
-    private MonoTime _leadsSince;
-
-    // The leader at the address where it was last heard, whatever the configuration says.
-    private Member? _leaderPlace;
-
-    // This server's entry in the configuration, or the default value if it has no entry. A removed server keeps its previous
-    // entry until it knows that the removal is committed, because the others may need it to elect a leader (§4.2.2).
-    private ConfiguredServer OwnEntry =>
-        _raft!.Configuration.TryFind(Id, out ConfiguredServer own) || _raft.SettledConfiguration.TryFind(Id, out own)
-            ? own
-            : default;
-
     // Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise none.
     private ServerAddress OtherSpellingOf(in Envelope envelope) =>
-        _raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server)
+        _self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
         && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
 
     // Replies count only from the place of the server. So do requests for votes, unless the candidate was added again after
@@ -35,94 +21,42 @@ public sealed partial class ServerNode
             return true;
         }
 
-        if (!_raft!.Configuration.TryFind(message.From, out ConfiguredServer server))
+        if (!_self.Raft.Configuration.TryFind(message.From, out ConfiguredServer server))
         {
             // For a candidate that is not in its place, only the list shows whether it has moved or is a copy.
-            return !isVote || message.AddedAt > LogIndex.Zero || _places!.IsListed(envelope.FromAddress);
+            return !isVote || message.AddedAt > LogIndex.Zero || _members.IsListed(envelope.FromAddress);
         }
 
         // If a server's disk was wiped after the server was added, its answers must not count as those of its former self.
         return server.Disk == envelope.FromDisk
-            ? _places!.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
+            ? _members.Places.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
             : isVote;
-    }
-
-    private void NoteLeaderPlace(in Envelope envelope, in RaftMessage message)
-    {
-        bool isFromLeader = message.From == _raft!.Leader
-            && message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot;
-        if (isFromLeader)
-        {
-            _leaderPlace = _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress);
-        }
-    }
-
-    private Member? FindLeader(ServerId id) => _leaderPlace?.Id == id ? _leaderPlace : _members.FindLatest(id);
-
-    private void FollowPlaces(MonoTime now)
-    {
-        _places!.Follow(_raft!.Configuration);
-        _names.Configuration = _raft.Configuration;
-        JudgeOwnPlace(now);
-    }
-
-    private void JudgeOwnPlace(MonoTime now) => _raft!.IsDisplaced = !_places!.MayCampaign(OwnEntry, now, IsLongLeaderless(now));
-
-    private bool IsLongLeaderless(MonoTime now)
-    {
-        RaftStatus status = _raft!.Status;
-        return status.Leader.IsNone && now - (status.LeaderContact ?? _startedAt) > _options.FailureTimeout;
-    }
-
-    // Whether a configured server counts from the address of the announcement, either already or from now on.
-    private bool IsInPlace(in Envelope envelope, MonoTime now)
-    {
-        if (!_raft!.Configuration.TryFind(envelope.From, out ConfiguredServer server) || server.Disk != envelope.FromDisk)
-        {
-            return false;
-        }
-
-        if (_places!.IsAt(server, envelope.FromAddress))
-        {
-            return true;
-        }
-
-        ServerAddress before = _places.AddressOf(server);
-        Member member = _members.Find(envelope.From, envelope.FromDisk, envelope.FromAddress)!;
-        if (!_places.Announced(server, member, now, IsLongLeaderless(now), _raft.SettledConfiguration))
-        {
-            return false;
-        }
-
-        Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done, ReasonCode.NewAddress),
-            $"{Display(server.Id)} has moved from {before} to {envelope.FromAddress}", server.Id);
-        return true;
     }
 
     // Corrects the configuration for all moved servers at once. If only the first one were corrected, the others would
     // no longer be a majority that has moved. The last one has the failure timeout to arrive.
     private bool CorrectAddresses(MonoTime now)
     {
-        if (!_isReady || (_places!.IsAtOwnAddress && !_places.HasMoves))
+        if (!_isReady || (_members.Places.IsAtOwnAddress && !_members.Places.HasMoves))
         {
             return false;
         }
 
-        IReadOnlyList<ServerMove> moves = _places.Corrections(now, now - _leadsSince >= _options.FailureTimeout);
+        IReadOnlyList<ServerMove> moves = _members.Places.Corrections(now, now - _members.LeadsSince >= _options.FailureTimeout);
         return moves.Count > 0 && (RemoveDispossessed(moves, now) || TryChange(
-            new ConfigurationChange(ConfigurationChangeKind.Readdress, Id) { Moves = moves },
+            new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
             default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),
-            $"new addresses: {string.Join(", ", moves.Select(move => $"{Display(move.Server)} at {move.Address}"))}"));
+            $"new addresses: {string.Join(", ", moves.Select(move => $"{_members.Display(move.Server)} at {move.Address}"))}"));
     }
 
     // Removes a server that has not come back if its address now belongs to another one. It would otherwise keep the
     // new addresses of all others out of the configuration. When it returns, it is added again.
     private bool RemoveDispossessed(IReadOnlyList<ServerMove> moves, MonoTime now)
     {
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
             ServerMove there = moves.FirstOrDefault(move => move.Address.IsSameAs(server.Address));
-            if (!there.Server.IsNone && !_detector.IsAlive(server, now) && moves.All(move => move.Server != server.Id))
+            if (!there.Server.IsNone && !_members.IsAlive(server, now) && moves.All(move => move.Server != server.Id))
             {
                 return TryChange(
                     new ConfigurationChange(ConfigurationChangeKind.Remove, server.Id) { MayReturn = true }, server.Id, now,
@@ -137,7 +71,7 @@ public sealed partial class ServerNode
     // Handles a message from another process with this server's id and data folder.
     private void MeetTwin(in Envelope envelope, MonoTime now)
     {
-        if (envelope.FromDisk != Disk || envelope.FromAddress.IsSameAs(_options.Address)
+        if (envelope.FromDisk != _self.Disk || envelope.FromAddress.IsSameAs(_options.Address)
             || envelope.Message.Kind != ServerMessageKind.Announcement)
         {
             HearItself(envelope);
@@ -146,8 +80,8 @@ public sealed partial class ServerNode
 
         // The process with the newer configuration entry knows better which of the two counts.
         Announcement announcement = (Announcement)envelope.Message.Body!;
-        ConfiguredServer own = OwnEntry;
-        MeetTwinAt(envelope.FromAddress, _places!.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
+        ConfiguredServer own = _members.OwnEntry;
+        MeetTwinAt(envelope.FromAddress, _members.Places.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
         if (announcement.WantsAnswer)
         {
             Announce(envelope.FromAddress, wantsAnswer: false);
@@ -156,13 +90,13 @@ public sealed partial class ServerNode
 
     private void MeetTwinAt(ServerAddress address, bool isFirst, MonoTime now)
     {
-        _places!.MeetTwin(_members.Heard(Id, Disk, address, now));
-        JudgeOwnPlace(now);
-        ReportCopy(Id, isFirst ? _options.Address : address, isFirst ? address : _options.Address);
+        _members.Places.MeetTwin(_members.Table.Heard(_self.Id, _self.Disk, address, now));
+        _members.JudgeOwnPlace(now);
+        ReportCopy(_self.Id, isFirst ? _options.Address : address, isFirst ? address : _options.Address);
     }
 
     private void ReportCopy(ServerId id, ServerAddress first, ServerAddress second) =>
-        RefuseOnce(EventAction.AddServer, ReasonCode.CopiedFolder,
+        _events.RefuseOnce(EventAction.AddServer, ReasonCode.CopiedFolder,
             $"server {id} runs at two addresses, {first} and {second}, with copies of one data folder: "
             + $"the one at {second} is rejected. Stop it, or start it with an empty folder", id);
 }

@@ -12,14 +12,11 @@ public sealed partial class ServerNode
     private readonly SortedDictionary<ulong, PendingRequest> _queries = [];
     private readonly List<ulong> _confirmedReads = [];
 
-    // The last number of a read or a query. It increases for as long as this server lives.
-    private ulong _lastNumber;
-
     // Starts a read on the leader. A majority has to confirm it.
     private void Read(PendingRequest pending, MonoTime now)
     {
-        ulong number = ++_lastNumber;
-        if (_raft!.RequestRead(number, now) == ProposeResult.Accepted)
+        ulong number = _identities.NextNumber();
+        if (_self.Raft.RequestRead(number, now) == ProposeResult.Accepted)
         {
             _requests.MarkUnderWay(pending, PendingStage.Reading);
             _reads.Add(number, pending);
@@ -89,7 +86,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        ulong number = ++_lastNumber;
+        ulong number = _identities.NextNumber();
         _requests.MarkUnderWay(pending, PendingStage.Querying);
         _queries.Add(number, pending);
         pending.Index = _submitted;

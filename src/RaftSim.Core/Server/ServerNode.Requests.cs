@@ -17,19 +17,16 @@ public sealed partial class ServerNode
 
     private readonly CommandWindow _taken = new();
     private MonoTime _checkRequestsAt = MonoTime.Never;
-    private ulong _lastSequence;
-
-    private CommandId NextCommand() => new(Id, _incarnation, ++_lastSequence);
 
     private void TakeRequest(ulong requestId, ServerRequest request, MonoTime now)
     {
         if (Objection(request, now) is ErrorReply objection)
         {
-            _events.Replied(requestId, objection);
+            _events.Reply(requestId, objection);
             return;
         }
 
-        PendingRequest pending = new(NextCommand(), request is LeaveRequest ? BeginLeave() : request)
+        PendingRequest pending = new(_identities.NextCommand(_self.Id), request is LeaveRequest ? BeginLeave() : request)
         {
             RequestId = requestId,
             IsLeave = request is LeaveRequest,
@@ -48,7 +45,7 @@ public sealed partial class ServerNode
             return new ErrorReply(ServerErrorKind.Busy, $"{_requests.Count} requests are waiting already");
         }
 
-        if (request is LeaveRequest && !IsStarted)
+        if (request is LeaveRequest && !_self.IsStarted)
         {
             return new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has not read its data folder yet");
         }
@@ -64,12 +61,12 @@ public sealed partial class ServerNode
     // Takes the next step for a request: carries it out here, sends it to the leader, or leaves it waiting.
     private void Advance(PendingRequest pending, MonoTime now)
     {
-        if (!IsStarted || _forming is not null)
+        if (!_self.IsStarted || _forming is not null)
         {
             return;
         }
 
-        IConsensus raft = _raft!;
+        IConsensus raft = _self.Raft;
         if (pending.Request is GetAgentRequest)
         {
             Complete(pending, DescribeAgent(now));
@@ -99,7 +96,7 @@ public sealed partial class ServerNode
         else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending))
         {
             ForwardedRequest forwarded = new(pending.Command, pending.Request) { Term = raft.Term };
-            if (SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
+            if (_outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
                 _requests.MarkForwarded(pending, raft.Leader, raft.Term, now);
             }
@@ -123,7 +120,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (_raft!.Role != RaftRole.Leader || _raft.Term != forwarded.Term)
+        if (_self.Raft.Role != RaftRole.Leader || _self.Raft.Term != forwarded.Term)
         {
             Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
             return;
@@ -196,11 +193,11 @@ public sealed partial class ServerNode
     {
         if (pending.RequestId is ulong requestId)
         {
-            _events.Replied(requestId, reply);
+            _events.Reply(requestId, reply);
         }
         else if (pending.ForwardedBy is { } by)
         {
-            Send(by.Id, by.Disk, by.Address, Lane.Bulk,
+            _outbox.Send(by.Id, by.Disk, by.Address, Lane.Bulk,
                 ServerMessage.Of(new ForwardedReply(pending.Command, reply) { Term = by.Term }));
         }
     }
@@ -257,7 +254,7 @@ public sealed partial class ServerNode
     // the leader is lost.
     private bool IsStateChecked(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
         && (pending.IsCommitted || (restore.Step.Verb == RestoreVerb.Commit && IsOpen(restore.Step.Restore)
-            && _raft is { Leader.IsNone: false } raft
+            && _self.HasConsensus && _self.Raft is { Leader.IsNone: false } raft
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
 
     private bool IsOpen(LogIndex restore) => _replicated.Restoring?.Name == restore;
@@ -293,7 +290,7 @@ public sealed partial class ServerNode
             return ConcludeJoin(attempt);
         }
 
-        bool leads = IsStarted && _raft!.Role == RaftRole.Leader;
+        bool leads = _self.IsStarted && _self.Raft.Role == RaftRole.Leader;
         if (!leads)
         {
             return NoLeaderFor(pending, now);

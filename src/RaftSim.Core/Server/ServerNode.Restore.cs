@@ -34,7 +34,7 @@ public sealed partial class ServerNode
 
     private void Restore()
     {
-        _restore = new SnapshotRestore(++_lastNumber, _snapshots.Current!.Value);
+        _restore = new SnapshotRestore(_identities.NextNumber(), _snapshots.Current!.Value);
         _apply.Submit(new SnapshotOp(_restore.Number, SnapshotOpKind.BeginRestore));
     }
 
@@ -61,7 +61,7 @@ public sealed partial class ServerNode
 
     private void ReadOn(SnapshotRestore restore)
     {
-        restore.Tag = ++_lastNumber;
+        restore.Tag = _identities.NextNumber();
         _snapshots.Read(restore.NextChunk++, restore.Tag);
     }
 
@@ -93,7 +93,7 @@ public sealed partial class ServerNode
         }
 
         LogIndex last = restore.Snapshot.Last.Index;
-        if (_raft is not null && _raft.Commit >= last)
+        if (_self.HasConsensus && _self.Raft.Commit >= last)
         {
             // The entries have arrived faster. Once this server has applied them that far, the snapshot is as good as
             // one of its own state.
@@ -107,7 +107,7 @@ public sealed partial class ServerNode
         _committing = restore.Number;
         _committingThrough = last;
         _apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last));
-        if (_raft is not null)
+        if (_self.HasConsensus)
         {
             Install(restore, now);
         }
@@ -133,15 +133,15 @@ public sealed partial class ServerNode
         }
 
         NoteHidden(restore.Snapshot.Last.Term);
-        _raft!.SnapshotInstalled(restore.Handle, now);
-        Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Done),
+        _self.Raft.SnapshotInstalled(restore.Handle, now);
+        _events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Done),
             $"snapshot of index {last} fetched from the leader: {restore.Length} bytes");
     }
 
     private void FinishCommit(MonoTime now)
     {
         _committing = 0;
-        if (_raft is not null)
+        if (_self.HasConsensus)
         {
             TakeApplied(_committingThrough, [], now);
             return;
@@ -160,7 +160,7 @@ public sealed partial class ServerNode
         if (_adopting is { } handle && _applied >= handle.Last.Index)
         {
             _adopting = null;
-            _raft!.SnapshotTaken(handle, now);
+            _self.Raft.SnapshotTaken(handle, now);
         }
     }
 }

@@ -22,7 +22,7 @@ public sealed partial class ServerNode
             ProposeRequest { Session: { } command } propose => (Of(SessionVerb.Propose, command), propose.Payload),
             _ => throw new InvariantException($"{pending.Request.GetType().Name} concerns no session"),
         };
-        Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = WallTimeAt(now) }, now);
+        Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
 
         SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
         {
@@ -33,11 +33,11 @@ public sealed partial class ServerNode
     // Continues from the committed cluster time by this leader's clock. Until this leader is ready, the result may be too low.
     private Duration ClusterTimeAt(MonoTime now)
     {
-        if (_raft!.Term != _clusterTimeIn)
+        if (_self.Raft.Term != _clusterTimeIn)
         {
             // The server has just become the leader. The time without a leader does not count. The first command may
             // come in the very step in which this server was elected.
-            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (_raft.Term, _state.ClusterTime, now);
+            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (_self.Raft.Term, _state.ClusterTime, now);
         }
 
         Duration time = _clusterTime + (now - _clusterTimeAt);

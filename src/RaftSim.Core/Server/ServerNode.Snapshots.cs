@@ -18,8 +18,9 @@ public sealed partial class ServerNode
 
     private void TakeSnapshotIfDue(MonoTime now)
     {
-        LogIndex last = _raft!.SnapshotEnd.Index;
-        if (_failed || _takesNone || _taking is not null || _fetch is not null || _restore is not null || _adopting is not null
+        LogIndex last = _self.Raft.SnapshotEnd.Index;
+        if (_self.IsFailed || _takesNone || _taking is not null || _fetch is not null || _restore is not null
+            || _adopting is not null
             || _replicated.IsRestoring || _submitted <= last || now < _snapshotNotBefore)
         {
             return;
@@ -42,12 +43,12 @@ public sealed partial class ServerNode
     {
         // The state machine is captured after everything that was passed to it so far. The built-in state includes all
         // of that already.
-        SnapshotHandle handle = _raft!.DescribeSnapshot(_submitted);
-        SnapshotId id = new(_identities.NextUInt64(), _identities.NextUInt64() | 1);
+        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_submitted);
+        SnapshotId id = _identities.NewSnapshotId();
         _taking = new SnapshotTaking(
-            ++_lastNumber,
+            _identities.NextNumber(),
             handle,
-            new StoredSnapshot(id, Cluster, handle.Last, _options.SnapshotChunkBytes),
+            new StoredSnapshot(id, _self.Cluster, handle.Last, _options.SnapshotChunkBytes),
             _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration));
         _bytesSinceSnapshot = 0;
         _apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, _submitted));
@@ -78,7 +79,7 @@ public sealed partial class ServerNode
             _takesNone = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
             _snapshotNotBefore = now + _snapshotRetry;
             EndTaking();
-            Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
+            _events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
                 $"no snapshot of index {taking.Through} was taken: {result.Error}");
         }
         else if (result.Kind == SnapshotOpKind.Capture)
@@ -109,7 +110,7 @@ public sealed partial class ServerNode
 
     private void TakeSnapshotEvents(MonoTime now)
     {
-        while (!_failed && _snapshots.TryTakeEvent(out SnapshotStoreEvent happened))
+        while (!_self.IsFailed && _snapshots.TryTakeEvent(out SnapshotStoreEvent happened))
         {
             switch (happened.Kind)
             {
@@ -141,7 +142,7 @@ public sealed partial class ServerNode
                     // The state itself is intact, so another snapshot repairs the damage as soon as there is a further entry.
                     SendChunk(happened.Tag, default);
                     _isSnapshotWanted = true;
-                    Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
+                    _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
                         $"{happened.Text}; another snapshot will take its place");
                     break;
                 case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
@@ -162,7 +163,7 @@ public sealed partial class ServerNode
         // The state is read beside the commands, so the report that they are applied may come later.
         _adopting = taking.Handle with { Length = taking.Length };
         Adopt(now);
-        Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
+        _events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
             $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
     }
 
@@ -172,7 +173,7 @@ public sealed partial class ServerNode
         {
             _snapshotNotBefore = now + _snapshotRetry;
             EndTaking();
-            Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
+            _events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
                 $"no snapshot of index {taking.Through} was taken: the disk is full");
         }
         else if (_fetch is { } fetch)
@@ -181,7 +182,7 @@ public sealed partial class ServerNode
             // until it has this one.
             _fetch = null;
             _fetchNotBefore = now + _spaceRetry;
-            Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
+            _events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
                 $"no snapshot of index {fetch.Last.Index} was fetched: the disk is full");
         }
     }
@@ -189,7 +190,7 @@ public sealed partial class ServerNode
     // A durable snapshot includes the entries that the engine has dropped from its log, so the disk can drop them, too.
     private void ReleaseLog()
     {
-        LogIndex start = _raft!.LogStart.Index;
+        LogIndex start = _self.Raft.LogStart.Index;
         if (start > _released)
         {
             _released = start;

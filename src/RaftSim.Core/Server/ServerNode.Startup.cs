@@ -11,7 +11,6 @@ public sealed partial class ServerNode
     private static readonly Term _formingTerm = new(1);
 
     private RecoveredState? _forming;
-    private bool _isClusterUnsaved;
 
     // Whether the formation delay has passed.
     private bool _hasListened;
@@ -20,28 +19,25 @@ public sealed partial class ServerNode
     private void Start(SnapshotHandle? snapshot, MonoTime now)
     {
         RecoveredState recovered = _log.Recovered with { Snapshot = snapshot };
-        Cluster = recovered.Cluster;
-        _startedAt = now;
-        if (Cluster.IsNone && snapshot is not null)
+        _self.EnterCluster(recovered.Cluster, isSaved: true);
+        if (_self.Cluster.IsNone && snapshot is not null)
         {
             // The server stopped after it had stored its first snapshot, and before its log recorded the cluster.
-            Cluster = _snapshots.Current!.Value.Cluster;
-            _isClusterUnsaved = true;
+            _self.EnterCluster(_snapshots.Current!.Value.Cluster, isSaved: false);
         }
 
-        _first = new FirstCluster(_options.Peers, new PeerIdentity(_options.Address, Id, Disk), _options.Region);
+        _first = new FirstCluster(_options.Peers, new PeerIdentity(_options.Address, _self.Id, _self.Disk), _options.Region);
         StartRaft(recovered, now);
         BeginToJoin();
         _announceAt = now;
-        RaftStatus status = _raft!.Status;
-        _recoveredThrough = status.LastIndex;
-        Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
-            ? $"{_options.Name} starts with an empty log as {Id}"
-            : $"{_options.Name} starts as {Id} with a log to index {status.LastIndex}, term {status.Term}"
+        RaftStatus status = _self.Raft.Status;
+        _events.Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
+            ? $"{_options.Name} starts with an empty log as {_self.Id}"
+            : $"{_options.Name} starts as {_self.Id} with a log to index {status.LastIndex}, term {status.Term}"
                 + (snapshot is null ? "" : $", and a snapshot of index {snapshot.Last.Index}"));
-        if (IsEmpty && MayForm && _options.FormationDelay > Duration.Zero)
+        if (_self.IsEmpty && MayForm && _options.FormationDelay > Duration.Zero)
         {
-            Raise(ServerEventKind.Membership, new(EventAction.FormCluster, EventPhase.Issued),
+            _events.Raise(ServerEventKind.Membership, new(EventAction.FormCluster, EventPhase.Issued),
                 $"{_options.Name} listens for {_options.FormationDelay} before it forms a cluster, in case it had one before");
         }
 
@@ -50,27 +46,25 @@ public sealed partial class ServerNode
 
     private void StartRaft(RecoveredState recovered, MonoTime now)
     {
-        _raft = _engine?.Start(new ConsensusStart(_options, Id, Disk, recovered, now)
+        IConsensus raft = _engine?.Start(new ConsensusStart(_options, _self.Id, _self.Disk, recovered, now)
         {
-            AddressOf = AddressOf,
+            AddressOf = _members.AddressOf,
         })
-            ?? new RaftNode(_options.Raft with { Self = Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
-        _told = Told.Of(_raft);
-        _places = new MemberPlaces(_options, _members, Id);
-        _detector.Places = _places;
-        FollowPlaces(now);
+            ?? new RaftNode(
+                _options.Raft with { Self = _self.Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
+        _self.Start(raft, now);
+        _told = Told.Of(raft);
+        _members.Start(now);
     }
 
-    private bool IsEmpty => _raft!.LastIndex == LogIndex.Zero;
-
     // A server that follows a leader belongs to a running cluster, even if no entry has reached it yet.
-    private bool AgreesToForm => IsEmpty && _raft!.Leader.IsNone && _hasListened && !_asksToJoin;
+    private bool AgreesToForm => _self.IsEmpty && _self.Raft.Leader.IsNone && _hasListened && !_asksToJoin;
 
     // Everything is written as one batch, so cluster id, term and first configuration are stored together or not at all.
     private void TryForm(MonoTime now)
     {
-        _hasListened = now - _startedAt >= _options.FormationDelay;
-        if (_forming is not null || !Cluster.IsNone || !IsEmpty || !MayForm || !_hasListened
+        _hasListened = now - _self.StartedAt >= _options.FormationDelay;
+        if (_forming is not null || !_self.Cluster.IsNone || !_self.IsEmpty || !MayForm || !_hasListened
             || _first!.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
         {
             return;
@@ -82,7 +76,7 @@ public sealed partial class ServerNode
         ];
         _forming = new RecoveredState
         {
-            Cluster = new ClusterId(_identities.NextUInt64(), _identities.NextUInt64()),
+            Cluster = _identities.NewClusterId(),
             HardState = new HardState(_formingTerm, default),
             Entries = entries,
         };
@@ -97,10 +91,11 @@ public sealed partial class ServerNode
         SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            string name = NameOf(server);
+            string name = _members.NameOf(server);
             if (!owners.TryAdd(name, server.Address))
             {
-                RefuseOnce(EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
+                _events.RefuseOnce(
+                    EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
                     + $"are both called {name}: no cluster forms before each has a name of its own", server.Id);
                 return false;
             }
@@ -113,22 +108,21 @@ public sealed partial class ServerNode
     {
         RecoveredState formed = _forming!;
         _forming = null;
-        Cluster = formed.Cluster;
+        _self.EnterCluster(formed.Cluster, isSaved: true);
         StartRaft(formed, now);
-        Raise(ServerEventKind.ClusterFormed, new(EventAction.FormCluster, EventPhase.Done),
-            $"{_options.Name} forms the cluster {Cluster}");
+        _events.Raise(ServerEventKind.ClusterFormed, new(EventAction.FormCluster, EventPhase.Done),
+            $"{_options.Name} forms the cluster {_self.Cluster}");
 
         // Only this server has a log, so no other server can lead, and there is no reason to wait.
-        _raft!.Campaign(now);
+        _self.Raft.Campaign(now);
     }
 
     // A server without a log does not belong to any cluster yet, whatever it knew before. It joins the cluster that
     // addresses it by its identity.
     private void Join(ClusterId cluster)
     {
-        Cluster = cluster;
-        _isClusterUnsaved = true;
-        Raise(ServerEventKind.ClusterJoined, new(EventAction.JoinCluster, EventPhase.Done),
+        _self.EnterCluster(cluster, isSaved: false);
+        _events.Raise(ServerEventKind.ClusterJoined, new(EventAction.JoinCluster, EventPhase.Done),
             $"{_options.Name} joins the cluster {cluster}");
     }
 }

@@ -18,7 +18,7 @@ public sealed partial class ServerNode
     /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer
     /// leads and its requests are answered, if waiting for that is pointless, or after one election timeout.
     /// </summary>
-    public bool IsReadyToStop => _stopBy != MonoTime.Never && (_isStopFinished || _failed);
+    public bool IsReadyToStop => _stopBy != MonoTime.Never && (_isStopFinished || _self.IsFailed);
 
     private void BeginStop(MonoTime now)
     {
@@ -30,13 +30,13 @@ public sealed partial class ServerNode
 
     private void HandOverIfStopping(MonoTime now)
     {
-        if (_stopBy == MonoTime.Never || _raft!.Role != RaftRole.Leader || _handedOverIn == _raft.Term)
+        if (_stopBy == MonoTime.Never || _self.Raft.Role != RaftRole.Leader || _handedOverIn == _self.Raft.Term)
         {
             return;
         }
 
-        ProposeOutcome outcome = _raft.TransferLeadership(null, now);
-        _handedOverIn = _raft.Term;
+        ProposeOutcome outcome = _self.Raft.TransferLeadership(null, now);
+        _handedOverIn = _self.Raft.Term;
         _hasSuccessor = outcome.Result is ProposeResult.Accepted or ProposeResult.TransferInProgress;
     }
 
@@ -45,7 +45,7 @@ public sealed partial class ServerNode
     private RemoveServerRequest BeginLeave()
     {
         _isLeaving = true;
-        return new RemoveServerRequest(Id.Value, null);
+        return new RemoveServerRequest(_self.Id.Value, null);
     }
 
     // An earlier request may have removed the server already.
@@ -59,8 +59,8 @@ public sealed partial class ServerNode
         }
 
         _hasLeft = true;
-        Raise(ServerEventKind.Membership, new(EventAction.LeaveCluster, EventPhase.Done),
-            $"{_options.Name} has left the cluster {Cluster} for good, and stops");
+        _events.Raise(ServerEventKind.Membership, new(EventAction.LeaveCluster, EventPhase.Done),
+            $"{_options.Name} has left the cluster {_self.Cluster} for good, and stops");
         return new DoneReply();
     }
 
@@ -73,7 +73,7 @@ public sealed partial class ServerNode
 
         if (_stopBy != MonoTime.Never)
         {
-            _isStopFinished |= _raft is null || now >= _stopBy || !IsWorthWaiting(_raft);
+            _isStopFinished |= !_self.HasConsensus || now >= _stopBy || !IsWorthWaiting(_self.Raft);
             _log.MarkIfIdle();
         }
     }

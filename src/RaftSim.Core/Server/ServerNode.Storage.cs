@@ -12,18 +12,18 @@ public sealed partial class ServerNode
 
     private void TakeLogEvents(MonoTime now)
     {
-        while (!_failed && _log.TryTakeEvent(out WriteAheadLogEvent logEvent))
+        while (!_self.IsFailed && _log.TryTakeEvent(out WriteAheadLogEvent logEvent))
         {
             switch (logEvent.Kind)
             {
                 case WriteAheadLogEventKind.Opened:
-                    _snapshots.Open(Id, Disk);
+                    _snapshots.Open(_self.Id, _self.Disk);
                     break;
                 case WriteAheadLogEventKind.Durable when _forming is not null:
                     FinishForming(now);
                     break;
                 case WriteAheadLogEventKind.Durable when logEvent.Sequence > FormingSequence:
-                    _raft!.WriteCompleted(logEvent.Sequence - FormingSequence, now);
+                    _self.Raft.WriteCompleted(logEvent.Sequence - FormingSequence, now);
                     break;
                 case WriteAheadLogEventKind.Durable:
                     break;
@@ -33,7 +33,8 @@ public sealed partial class ServerNode
                 case WriteAheadLogEventKind.SpaceBack:
                     _retrySpaceAt = MonoTime.Never;
                     _isToldFull = false;
-                    Raise(ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Done), "there is space on the disk again");
+                    _events.Raise(
+                        ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Done), "there is space on the disk again");
                     break;
                 case WriteAheadLogEventKind.Failed:
                     Fail(logEvent.Text);
@@ -52,7 +53,7 @@ public sealed partial class ServerNode
         if (!_isToldFull)
         {
             _isToldFull = true;
-            Raise(ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Failed, ReasonCode.DiskFull),
+            _events.Raise(ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Failed, ReasonCode.DiskFull),
                 $"the disk is full: {_options.Name} uses up the space that its log has, then waits for more");
         }
     }

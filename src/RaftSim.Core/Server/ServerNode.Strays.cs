@@ -29,14 +29,14 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (IsEmpty)
+        if (_self.IsEmpty)
         {
             // A listed server makes itself known by its announcements. For any other cluster this message is the only sign.
-            if (isForFormerSelf && MayForm && Cluster.IsNone && !_first!.IsListed(envelope.FromAddress))
+            if (isForFormerSelf && MayForm && _self.Cluster.IsNone && !_members.IsListed(envelope.FromAddress))
             {
                 _asksToJoin = true;
                 _formerClusterHeardAt = now;
-                Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
+                _events.Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
                     $"{_options.Name} forms no cluster and asks to join: {WhoWrites(envelope)}", envelope.From);
             }
 
@@ -47,11 +47,11 @@ public sealed partial class ServerNode
                 HearFormerCluster(now);
             }
         }
-        else if (isForFormerSelf && envelope.Cluster != Cluster)
+        else if (isForFormerSelf && envelope.Cluster != _self.Cluster)
         {
-            _claim = ($"{_options.Name} runs a second cluster, {Cluster}: {WhoWrites(envelope)}. "
+            _claim = ($"{_options.Name} runs a second cluster, {_self.Cluster}: {WhoWrites(envelope)}. "
                 + $"If {_options.Name} has lost its data, {JoinInstead} {envelope.FromAddress}", now);
-            RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, _claim.Value.Text, envelope.From);
+            _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, _claim.Value.Text, envelope.From);
             AnswerStray(envelope, default, now);
         }
     }
@@ -61,7 +61,7 @@ public sealed partial class ServerNode
     // That cluster may be gone, or unable to admit this server. It must not keep the listed servers from forming one forever.
     private void ForgetSilentFormerCluster(MonoTime now)
     {
-        _formerClusterHeardAt = Cluster.IsNone ? _formerClusterHeardAt : null;
+        _formerClusterHeardAt = _self.Cluster.IsNone ? _formerClusterHeardAt : null;
         if (now - _formerClusterHeardAt > _options.FailureTimeout * 2)
         {
             (_formerClusterHeardAt, _asksToJoin) = (null, false);
@@ -95,12 +95,12 @@ public sealed partial class ServerNode
     // that has taken the address of a member would never learn of this cluster.
     private void CallSilentServers(MonoTime now)
     {
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            if (server.Id != Id && (_members.Find(server.Id, server.Disk) is not { } member
+            if (server.Id != _self.Id && (_members.Find(server) is not { } member
                 || now - member.HeardAt > _options.AnnounceInterval * 2))
             {
-                SendTo(server.Id, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
+                _outbox.SendTo(server.Id, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
             }
         }
     }

@@ -18,7 +18,7 @@ public sealed partial class ServerNode
         ServerId? target = null;
         if (request.Id is not null || request.Address is not null)
         {
-            if (!TryFindServer(_raft!.Configuration, request.Id, request.Address, out ConfiguredServer named))
+            if (!TryFindServer(_self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer named))
             {
                 Complete(pending, NotInConfiguration(request.Id, request.Address));
                 return;
@@ -33,7 +33,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        ProposeOutcome outcome = _raft!.TransferLeadership(target, now);
+        ProposeOutcome outcome = _self.Raft.TransferLeadership(target, now);
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
@@ -44,7 +44,7 @@ public sealed partial class ServerNode
                 _transferAttempts = 1;
                 break;
             case ProposeResult.NoChange:
-                Complete(pending, MovedTo(Id));
+                Complete(pending, MovedTo(_self.Id));
                 break;
             case ProposeResult.NotLeader or ProposeResult.TransferInProgress:
                 // The request waits, because nothing was done, and the transfer may be possible in a moment.
@@ -65,7 +65,7 @@ public sealed partial class ServerNode
             return;
         }
 
-        IConsensus raft = _raft!;
+        IConsensus raft = _self.Raft;
         bool stillLeads = raft.Role == RaftRole.Leader && raft.Term == pending.Term;
         if (pending.Stage != PendingStage.Transferring)
         {
@@ -81,7 +81,8 @@ public sealed partial class ServerNode
             _transfer = null;
             Complete(pending, raft.Leader == _transferTo
                 ? MovedTo(raft.Leader)
-                : TransferFailed($"{Display(raft.Leader)} was elected instead") with { Reason = ReasonCode.AnotherElected });
+                : TransferFailed(
+                    $"{_members.Display(raft.Leader)} was elected instead") with { Reason = ReasonCode.AnotherElected });
         }
     }
 
@@ -91,7 +92,7 @@ public sealed partial class ServerNode
         if (_transferAttempts < TransferAttemptsMax)
         {
             _transferAttempts++;
-            ProposeOutcome outcome = _raft!.TransferLeadership(_transferTo, now);
+            ProposeOutcome outcome = _self.Raft.TransferLeadership(_transferTo, now);
             if (outcome.IsAccepted)
             {
                 return;
@@ -104,7 +105,7 @@ public sealed partial class ServerNode
         Complete(pending, TransferFailed(error));
     }
 
-    private TransferLeadershipReply MovedTo(ServerId to) => new(Id, _options.Address, to, AddressOf(to));
+    private TransferLeadershipReply MovedTo(ServerId to) => new(_self.Id, _options.Address, to, _members.AddressOf(to));
 
     private static ErrorReply TransferFailed(string error) => new(
         ServerErrorKind.Refused,

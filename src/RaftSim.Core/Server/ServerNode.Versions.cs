@@ -10,16 +10,16 @@ public sealed partial class ServerNode
     private bool IsWaitingForVersions(PendingRequest pending)
     {
         pending.Obstacle = null;
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            if (server.Id == Id)
+            if (server.Id == _self.Id)
             {
                 continue;
             }
 
-            if (_members.Find(server.Id, server.Disk)?.Announcement is not { } announcement)
+            if (_members.Find(server)?.Announcement is not { } announcement)
             {
-                pending.Obstacle = $"the version of {Display(server.Id)} is not known: start it or remove it first";
+                pending.Obstacle = $"the version of {_members.Display(server.Id)} is not known: start it or remove it first";
             }
             else if (announcement.CommandLevel < ClusterCommand.Level)
             {
@@ -33,9 +33,9 @@ public sealed partial class ServerNode
 
     private bool IsKnownToAll(int level)
     {
-        foreach (ConfiguredServer server in _raft!.Configuration.Servers)
+        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
         {
-            if (server.Id != Id && (_members.Find(server.Id, server.Disk)?.Announcement?.CommandLevel ?? 0) < level)
+            if (server.Id != _self.Id && (_members.Find(server)?.Announcement?.CommandLevel ?? 0) < level)
             {
                 return false;
             }
@@ -46,13 +46,13 @@ public sealed partial class ServerNode
 
     private ErrorReply TooOld(ServerId server, Announcement announcement) => new(
         ServerErrorKind.Refused,
-        $"{Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
+        $"{_members.Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
 
     // Refuses a request that an older leader would not answer at all.
     private ErrorReply? ObjectionForLeader(ServerRequest request) =>
         request is SaveSnapshotRequest or RestoreSnapshotRequest or GetRecordsRequest or WriteRecordsRequest
-        && FindLeader(_raft!.Leader)?.Announcement is { } announcement
+        && _members.FindLeader(_self.Raft.Leader)?.Announcement is { } announcement
         && announcement.CommandLevel < ClusterCommand.Level
-            ? TooOld(_raft.Leader, announcement)
+            ? TooOld(_self.Raft.Leader, announcement)
             : null;
 }

@@ -16,29 +16,22 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
-    private readonly ITransport _transport;
+    private readonly ThisServer _self;
+    private readonly Reporter _events;
+    private readonly MemberDirectory _members;
+    private readonly ServerOutbox _outbox;
     private readonly IApplyStage _apply;
-    private readonly IServerEvents _events;
     private readonly Prng _prng;
-    private readonly Prng _identities;
+    private readonly Identities _identities;
     private readonly WriteAheadLog _log;
     private readonly SnapshotStore _snapshots;
-    private readonly MemberTable _members;
     private readonly ReplicatedState _replicated = new();
     private readonly ClusterState _state;
-    private readonly NodeNames _names;
-    private readonly Roster _roster;
-    private readonly MemberView _memberView;
     private readonly AutopilotDriver _autopilot;
     private readonly PendingRequests _requests = new();
-    private readonly SortedSet<string> _refusalsTold = new(StringComparer.Ordinal);
-    private readonly ulong _incarnation;
     private readonly IConsensusEngine? _engine;
 
-    private WallTime _wallClockOrigin;
-    private IConsensus? _raft;
     private FirstCluster? _first;
-    private bool _failed;
 
     /// <summary>
     /// Starts to read the data folder. If an option is out of range, it throws an <see cref="ArgumentException"/> that
@@ -79,55 +72,50 @@ public sealed partial class ServerNode
         options.Validate();
         _engine = engine;
         _options = options;
-        _transport = transport;
         _apply = apply;
-        _events = events;
         _prng = prng;
-        _identities = prng.Derive(IdentityStream);
+        _self = new ThisServer(options, engine);
+        _events = new Reporter(_self, events);
+        _identities = new Identities(prng.Derive(IdentityStream));
         _state = _replicated.Cluster;
-        _incarnation = _identities.NextUInt64();
-        _wallClockOrigin = options.WallClockOrigin;
         _announceAt = now;
-        _members = new MemberTable { SilenceMax = options.FailureTimeout };
         _answerStrayAt = now;
-        _roster = new Roster(_incarnation >> 1);
-        _names = new NodeNames(options, _members) { Roster = _roster };
-        _memberView = new MemberView(options, _members, _roster, _names);
-        _detector = new FailureDetector(_members, options.FailureTimeout);
-        _view = new AutopilotView(options, _members, _detector, _names);
+        _members = new MemberDirectory(_self, _events, _identities.FirstRound);
+        _outbox = new ServerOutbox(_self, _members, transport);
+        _view = new AutopilotView(options, _members.Table, _members.Detector, _members.Names);
         _autopilot = new AutopilotDriver(
-            options.AutopilotStateInterval, options.AutopilotReconcileInterval, new AutopilotPromoter(), _incarnation >> 1);
+            options.AutopilotStateInterval, options.AutopilotReconcileInterval, new AutopilotPromoter(), _identities.FirstRound);
         _log = new WriteAheadLog(disk, new WriteAheadLogOptions
         {
             SegmentBytes = options.SegmentBytes,
             MarksOnRequest = true,
             RequestedId = options.Id,
-            NewId = Identities.NewServerId(_identities),
-            NewDisk = new DiskId(_identities.NextUInt64(), _identities.NextUInt64()),
+            NewId = _identities.NewServerId(),
+            NewDisk = _identities.NewDiskId(),
         });
         _snapshots = new SnapshotStore(disk);
         _log.Open();
     }
 
     /// <summary>Whether the data folder has been read and the server takes part.</summary>
-    public bool IsStarted => _raft is not null && !_failed;
+    public bool IsStarted => _self.IsStarted;
 
     /// <summary>After the start: the server's id.</summary>
-    public ServerId Id => _log.Id;
+    public ServerId Id => _self.Id;
 
     /// <summary>After the start: the identity of its data folder.</summary>
-    public DiskId Disk => _log.Disk;
+    public DiskId Disk => _self.Disk;
 
     /// <summary>The cluster it belongs to; none before it has joined one.</summary>
-    public ClusterId Cluster { get; private set; }
+    public ClusterId Cluster => _self.Cluster;
 
     /// <summary>
     /// After the start: the built-in Raft engine, for reading only; <see langword="null"/> with another engine.
     /// </summary>
-    public RaftNode? Raft => _raft as RaftNode;
+    public RaftNode? Raft => _self.BuiltIn;
 
     /// <summary>After the start: the consensus of any engine, for reading only.</summary>
-    public IConsensus? Consensus => _raft;
+    public IConsensus? Consensus => _self.HasConsensus ? _self.Raft : null;
 
     /// <summary>The replicated state, for reading only.</summary>
     public ClusterState State => _state;
@@ -140,12 +128,12 @@ public sealed partial class ServerNode
     {
         get
         {
-            if (_failed || _raft is null)
+            if (_self.IsFailed || !_self.HasConsensus)
             {
-                return _requests.Count > 0 && !_failed ? _checkRequestsAt : MonoTime.Never;
+                return _requests.Count > 0 && !_self.IsFailed ? _checkRequestsAt : MonoTime.Never;
             }
 
-            MonoTime next = MonoTime.Min(MonoTime.Min(_raft.NextDeadline, _announceAt), _retrySpaceAt);
+            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _announceAt), _retrySpaceAt);
             next = MonoTime.Min(next, MonoTime.Min(_tellNewsAt, _isStopFinished ? MonoTime.Never : _stopBy));
             next = MonoTime.Min(next, MonoTime.Min(_copiesExpireAt, _abandonRestoreAt));
             next = _autopilot.IsRunning ? MonoTime.Min(next, _autopilot.NextDeadline) : next;
@@ -164,7 +152,7 @@ public sealed partial class ServerNode
     {
         foreach (ref readonly ServerInput input in inputs)
         {
-            if (_failed)
+            if (_self.IsFailed)
             {
                 return;
             }
@@ -172,17 +160,17 @@ public sealed partial class ServerNode
             Take(input, now);
         }
 
-        if (_failed)
+        if (_self.IsFailed)
         {
             return;
         }
 
         // Inputs come before timers: after a pause, unread heartbeats must not lose against the election timer.
-        if (_raft is not null)
+        if (_self.HasConsensus)
         {
-            if (now >= _raft.NextDeadline)
+            if (now >= _self.Raft.NextDeadline)
             {
-                _raft.Tick(now);
+                _self.Raft.Tick(now);
             }
 
             if (now >= MonoTime.Min(_announceAt, _tellNewsAt))
@@ -202,6 +190,17 @@ public sealed partial class ServerNode
 
         CarryOut(now);
         FinishStop(now);
+    }
+
+    /// <summary>
+    /// Corrects the wall clock. The times that autopilot has recorded are corrected, too, so that no span of time changes.
+    /// </summary>
+    /// <param name="origin">The corrected wall clock at <see cref="MonoTime"/> 0.</param>
+    public void SetWallClock(WallTime origin)
+    {
+        Duration correction = _self.SetWallClock(origin);
+        _autopilot.CorrectWallClock(correction);
+        _history.CorrectWallClock(correction);
     }
 
     private void Take(in ServerInput input, MonoTime now)
@@ -250,26 +249,15 @@ public sealed partial class ServerNode
         else
         {
             _log.Complete(completion);
+            _self.Identify(_log.Id, _log.Disk);
             TakeLogEvents(now);
-        }
-    }
-
-    private void Raise(ServerEventKind kind, in EventCode code, string text, ServerId subject = default) =>
-        _events.Raised(new ServerEvent(kind, text, subject, _raft?.Term ?? Term.Zero) { Code = code });
-
-    // Reports a refusal once in each incarnation, because a refused peer tries again every second.
-    private void RefuseOnce(EventAction action, ReasonCode reason, string text, ServerId subject)
-    {
-        if (_refusalsTold.Count < 1_000 && _refusalsTold.Add(text))
-        {
-            Raise(ServerEventKind.Refused, new(action, EventPhase.Refused, reason), text, subject);
         }
     }
 
     private void Fail(string text)
     {
-        _failed = true;
+        _self.MarkFailed();
         AnswerEverything();
-        Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
+        _events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
     }
 }

@@ -45,9 +45,9 @@ public sealed class SettingsReachTheEngineTests : IDisposable
         await using ServerHost host = new(options);
         await host.StartAsync().WaitAsync(Quick.SafetyNet);
 
-        object node = Field(host, "_node");
-        object server = Field(node, "_options");
-        object raft = Field(Field(node, "_raft"), "_options");
+        object self = Field(Field(host, "_node"), "_self");
+        object server = Value(self, "Options")!;
+        object raft = Field(Field(self, "_raft"), "_options");
 
         Assert.All(settings, setting => Assert.Equal(setting.GetValue(options), Value(server, setting.Name)));
         Assert.Equal(options.Meta, Value(server, nameof(options.Meta)));

@@ -13,6 +13,7 @@ namespace RaftSim.Server;
 internal sealed class MemberPlaces(ServerOptions options, MemberTable members, ServerId self)
 {
     private readonly SortedDictionary<ServerId, Move> _moves = [];
+    private readonly ListedAddresses _listed = new(options.Peers);
     private Configuration _configuration = Configuration.Empty;
 
     /// <summary>
@@ -198,18 +199,7 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     }
 
     /// <summary>Whether the list that this server was started with contains the address.</summary>
-    public bool IsListed(ServerAddress address)
-    {
-        foreach (ListedPeer peer in options.Peers)
-        {
-            if (peer.Address.IsSameAs(address))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    public bool IsListed(ServerAddress address) => _listed.Contains(address);
 
     private bool IsRecent(Member member, MonoTime now) => now - member.HeardAt <= options.FailureTimeout;
 

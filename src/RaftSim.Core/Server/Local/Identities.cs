@@ -1,0 +1,39 @@
+namespace RaftSim.Server;
+
+/// <summary>Creates the identities and numbers that a server needs during one incarnation.</summary>
+/// <param name="prng">A random stream that nothing else reads.</param>
+internal sealed class Identities(Prng prng)
+{
+    private readonly ulong _incarnation = prng.NextUInt64();
+    private ulong _lastSequence;
+    private ulong _lastNumber;
+
+    /// <summary>The start for counters that other servers see, so that those of two incarnations differ.</summary>
+    public ulong FirstRound => _incarnation >> 1;
+
+    /// <summary>Returns the identity of the next request that this server accepts or makes.</summary>
+    public CommandId NextCommand(ServerId self) => new(self, _incarnation, ++_lastSequence);
+
+    /// <summary>Returns a new number for a read, a query or a step of a snapshot. No two of these share a number.</summary>
+    public ulong NextNumber() => ++_lastNumber;
+
+    /// <summary>Returns a random UUID (RFC 9562, version 4) in lower case.</summary>
+    public ServerId NewServerId()
+    {
+        const ulong versionMask = 0xF000, version = 0x4000;
+        const ulong variantMask = 0xC000_0000_0000_0000, variant = 0x8000_0000_0000_0000;
+        ulong high = (prng.NextUInt64() & ~versionMask) | version;
+        ulong low = (prng.NextUInt64() & ~variantMask) | variant;
+        string digits = $"{high:x16}{low:x16}";
+        return new ServerId($"{digits[..8]}-{digits[8..12]}-{digits[12..16]}-{digits[16..20]}-{digits[20..]}");
+    }
+
+    public DiskId NewDiskId() => new(prng.NextUInt64(), prng.NextUInt64());
+
+    public ClusterId NewClusterId() => new(prng.NextUInt64(), prng.NextUInt64());
+
+    public SnapshotId NewSnapshotId() => new(prng.NextUInt64(), prng.NextUInt64() | 1);
+
+    /// <summary>Returns the name of a copy of the state that an operator saves; never 0.</summary>
+    public ulong NewCopyName() => prng.NextUInt64() | 1;
+}

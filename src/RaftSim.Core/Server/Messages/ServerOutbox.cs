@@ -1,0 +1,104 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Addresses the messages of this server and passes them to the transport.</summary>
+internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITransport transport)
+{
+    private readonly List<ServerId> _unreachable = [];
+
+    /// <summary>Sends a message. False means that it will certainly not arrive.</summary>
+    public bool Send(ServerId to, DiskId disk, ServerAddress address, Lane lane, ServerMessage message) =>
+        transport.TrySend(new Envelope
+        {
+            Cluster = self.Cluster,
+            From = self.Id,
+            FromDisk = self.Disk,
+            FromAddress = self.Options.Address,
+            To = to,
+            ToDisk = disk,
+            ToAddress = address,
+            Lane = lane,
+            Message = message,
+        });
+
+    /// <summary>Sends a message to a configured server, at the address from which it counts.</summary>
+    public bool Send(in ConfiguredServer server, Lane lane, ServerMessage message) =>
+        Send(server.Id, server.Disk, members.AddressOf(server), lane, message);
+
+    /// <summary>Sends a message to the very process that sent another one.</summary>
+    public void Answer(in Envelope question, Lane lane, ServerMessage message) =>
+        Send(question.From, question.FromDisk, question.FromAddress, lane, message);
+
+    /// <summary>
+    /// Sends a message to a server by its id. Servers outside the configuration, such as a candidate that was removed, are
+    /// addressed where they were last heard.
+    /// </summary>
+    public bool SendTo(ServerId id, Lane lane, ServerMessage message)
+    {
+        if (self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
+        {
+            return Send(server, lane, message);
+        }
+
+        return members.Table.FindLatest(id) is { } member && Send(member.Id, member.Disk, member.Address, lane, message);
+    }
+
+    /// <summary>
+    /// Sends a message to the address at which the leader was last heard. A server that is catching up may only know an old
+    /// configuration.
+    /// </summary>
+    public bool SendToLeader(ServerId id, Lane lane, ServerMessage message) => members.FindLeader(id) is { } leader
+        ? Send(leader.Id, leader.Disk, leader.Address, lane, message)
+        : SendTo(id, lane, message);
+
+    /// <summary>Sends the messages of the consensus. <see cref="ReportUnreachable"/> must follow.</summary>
+    public void SendAll(ReadOnlySpan<RaftMessage> messages)
+    {
+        foreach (ref readonly RaftMessage message in messages)
+        {
+            if (!SendRaft(message) && message.Kind == RaftMessageKind.Append)
+            {
+                _unreachable.Add(message.To);
+            }
+        }
+    }
+
+    /// <summary>Reports to the consensus, after its output has been read, where entries could not be sent.</summary>
+    public void ReportUnreachable(MonoTime now)
+    {
+        foreach (ServerId server in _unreachable)
+        {
+            self.Raft.ReportUnreachable(server, now);
+        }
+
+        _unreachable.Clear();
+    }
+
+    /// <inheritdoc cref="ITransport.Reroute"/>
+    public bool Reroute(ServerAddress address) => transport.Reroute(address);
+
+    // Sends a reply only to the server that asked, not to a former or later self of it. The configuration that this
+    // server knows may be older, or newer, than the request.
+    private bool SendRaft(in RaftMessage message)
+    {
+        Lane lane = message.Kind == RaftMessageKind.Append ? Lane.Bulk : Lane.Control;
+        if (message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote)
+        {
+            // Only a candidate at its configured address can refer to the entry that added it.
+            ConfiguredServer own = members.OwnEntry;
+            LogIndex addedAt = members.Places.AddressLeft(own).IsNone ? own.AddedAt : LogIndex.Zero;
+            return SendTo(message.To, lane, ServerMessage.Of(message with { AddedAt = addedAt }));
+        }
+
+        if (!message.Disk.IsNone && members.Table.Find(message.To, message.Disk) is { } asker)
+        {
+            return Send(asker.Id, asker.Disk, asker.Address, lane, ServerMessage.Of(message));
+        }
+
+        // This acknowledgement does not answer a message: a snapshot was installed.
+        return message.Kind == RaftMessageKind.AppendReply
+            ? SendToLeader(message.To, lane, ServerMessage.Of(message))
+            : SendTo(message.To, lane, ServerMessage.Of(message));
+    }
+}
