@@ -41,7 +41,7 @@ public sealed partial class ServerNode
 
             if (ready.StatsFrom.Count > 0)
             {
-                _members.Roster.Update(ListMembers(_self.Raft.Status, now).Select(static server => server.Member), now);
+                _members.Roster.Update(_reports.ListMembers(_self.Raft.Status, now).Select(static server => server.Member), now);
             }
 
             foreach (ServerId server in ready.StatsFrom)
@@ -66,24 +66,6 @@ public sealed partial class ServerNode
             StatsRequest request = new(round) { Roster = _members.Roster.PartFor(id) };
             _outbox.Send(server, Lane.Datagram, ServerMessage.Of(request));
         }
-    }
-
-    private void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
-    {
-        RaftStatus status = _self.Raft.Status;
-        if (envelope.From == status.Leader && request.Round != 0)
-        {
-            _members.Roster.Take(request.Roster, now);
-        }
-
-        Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
-        contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
-        _outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(
-            new StatsReply(request.Round, new ServerStats(contact, status.LastTerm, status.LastIndex))
-            {
-                IsDiskFull = _isToldFull,
-                RosterVersion = _members.Roster.Version,
-            }));
     }
 
     private void TakeStats(in Envelope envelope, StatsReply reply, MonoTime now)

@@ -29,7 +29,7 @@ public sealed partial class ServerNode
         {
             NoteLeader(now);
             NoteLeadership(now);
-            HandOverIfStopping(now);
+            _shutdown.HandOverIfStopping(now);
             SettleTransfer(now);
             while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
             {
@@ -52,20 +52,15 @@ public sealed partial class ServerNode
         }
 
         TakeSnapshotIfDue(now);
-        ReleaseLog();
         _log.Flush();
-        TakeLogEvents(now);
+        HandleLogEvents(now);
     }
 
     private void CarryOut(in Ready ready)
     {
         if (ready.Write is { } batch)
         {
-            _log.Append(batch with
-            {
-                Sequence = batch.Sequence + FormingSequence,
-                Cluster = _self.TakeUnsavedCluster(),
-            });
+            _log.Append(batch);
         }
 
         _outbox.SendAll(ready.Messages);
@@ -139,9 +134,9 @@ public sealed partial class ServerNode
             ApplyResult result = next < results.Count && results[next].Index == wanted.Index
                 ? results[next]
                 : throw new InvariantException($"the apply stage has no result for index {wanted.Index}");
-            if (_requests.Find(wanted.Command) is { } pending)
+            if (_callers.Pending.Find(wanted.Command) is { } pending)
             {
-                Complete(pending, ReplyOf(pending.Request, result));
+                _callers.Complete(pending, ReplyOf(pending.Request, result));
             }
         }
 
@@ -157,11 +152,11 @@ public sealed partial class ServerNode
         NoteCommittedTerm(entry.Term);
         DropRestoreBefore(entry.Term, entry.Index.Previous);
         _bytesSinceSnapshot += entry.Payload.Length;
-        PendingRequest? proposed = _requests.FindProposed(entry.Index);
+        PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
         if (proposed is not null && proposed.Term != entry.Term)
         {
             // Another entry was committed at this index, so the proposed one was certainly not applied and may be tried again.
-            _requests.MarkWaiting(proposed);
+            _callers.Pending.MarkWaiting(proposed);
             proposed = null;
         }
 
@@ -176,7 +171,7 @@ public sealed partial class ServerNode
                 Commit(entry, _decoder.DecodeCommand(entry.Payload));
                 break;
             case EntryKind.Configuration when proposed is not null:
-                Complete(proposed, new DoneReply());
+                _callers.Complete(proposed, new DoneReply());
                 break;
             case EntryKind.Configuration:
                 NoteConfigurationOf(entry.Term);
@@ -199,7 +194,7 @@ public sealed partial class ServerNode
 
     private void Commit(in LogEntry entry, ClusterCommand command)
     {
-        PendingRequest? pending = _requests.Find(command.Id);
+        PendingRequest? pending = _callers.Pending.Find(command.Id);
         if (pending is not null)
         {
             pending.IsCommitted = true;
@@ -227,7 +222,7 @@ public sealed partial class ServerNode
         TellSettings(effect == CommandEffect.SettingsWritten);
         if (pending is not null)
         {
-            Complete(pending, effect switch
+            _callers.Complete(pending, effect switch
             {
                 CommandEffect.RestoreRefused => RestoreGone,
                 CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index),

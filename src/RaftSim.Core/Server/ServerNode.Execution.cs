@@ -49,10 +49,10 @@ public sealed partial class ServerNode
                 Read(pending, now);
                 break;
             case GetAutopilotExplanationRequest:
-                Complete(pending, Explain(now));
+                _callers.Complete(pending, Explain(now));
                 break;
             default:
-                Complete(pending, AnswerLocally(pending.Request));
+                _callers.Complete(pending, AnswerLocally(pending.Request));
                 break;
         }
     }
@@ -62,7 +62,7 @@ public sealed partial class ServerNode
         // Every command of a caller enters the log here, whatever was checked before.
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {
-            Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
+            _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
             return;
         }
 
@@ -70,10 +70,10 @@ public sealed partial class ServerNode
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
-                _requests.MarkProposed(pending, outcome.First, outcome.Term);
+                _callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 break;
             case ProposeResult.Busy:
-                Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands wait to be committed"));
+                _callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands wait to be committed"));
                 break;
             default:
                 pending.Obstacle = null;
@@ -99,7 +99,7 @@ public sealed partial class ServerNode
                 return;
             }
 
-            Complete(pending, NotInConfiguration(request.Id, request.Address));
+            _callers.Complete(pending, NotInConfiguration(request.Id, request.Address));
         }
         else if (WhyMajorityIsLost(pending, server) is { } reason)
         {
@@ -145,7 +145,7 @@ public sealed partial class ServerNode
         MonoTime? answeredAt = _members.Table.Find(server.Id, server.Disk, _members.AddressOf(server))?.AnsweredAt;
         if (server.Id == _self.Id || answeredAt > askedAt)
         {
-            Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
+            _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
             return false;
         }
 
@@ -187,7 +187,7 @@ public sealed partial class ServerNode
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
-                _requests.MarkProposed(pending, outcome.First, outcome.Term);
+                _callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 break;
             case ProposeResult.ChangePending or ProposeResult.NoCommitThisTerm or ProposeResult.NotLeader
                 or ProposeResult.TransferInProgress:
@@ -195,10 +195,10 @@ public sealed partial class ServerNode
                 pending.Obstacle = outcome.Result == ProposeResult.NotLeader ? null : TextOf(outcome.Result);
                 break;
             case ProposeResult.NoChange:
-                Complete(pending, new DoneReply());
+                _callers.Complete(pending, new DoneReply());
                 break;
             default:
-                Complete(pending, new ErrorReply(ServerErrorKind.Refused, TextOf(outcome.Result)));
+                _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, TextOf(outcome.Result)));
                 break;
         }
     }
@@ -222,7 +222,7 @@ public sealed partial class ServerNode
 
     private ServerReply AnswerLocally(ServerRequest request) => request switch
     {
-        GetRaftConfigurationRequest => DescribeConfiguration(),
+        GetRaftConfigurationRequest => _reports.DescribeConfiguration(),
         GetAutopilotHealthRequest => new AutopilotHealthReply(_autopilot.State),
         GetAutopilotConfigRequest => _state.Autopilot is null
             ? new ErrorReply(ServerErrorKind.NotFound, NotInitialized)

@@ -1,5 +1,4 @@
 using RaftSim.Autopilot;
-using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
@@ -24,7 +23,7 @@ public sealed partial class ServerNode
         return new(explanation with
         {
             Problem = ProblemOf(explanation),
-            Servers = [.. explanation.Servers.Select(server => IsDiskFull(server.Id)
+            Servers = [.. explanation.Servers.Select(server => _reports.IsDiskFull(server.Id)
                 ? server with { HealthReason = $"{server.HealthReason}; its disk is full" }
                 : server)],
             Events = _history.Events,
@@ -44,44 +43,7 @@ public sealed partial class ServerNode
         return string.Join("; ", problems);
     }
 
-    private bool IsDiskFull(ServerId id) => id == _self.Id ? _isToldFull : _members.Table.FindLatest(id)?.IsDiskFull == true;
-
     // All other requests get Nomad's text. A request for an explanation is answered with the reason why there is no leader.
-    private ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now)
-    {
-        if (pending.Request is not GetAutopilotExplanationRequest || !_self.IsStarted)
-        {
-            return NoLeader;
-        }
-
-        // Without a leader, every server announces itself to all others, so each one should have been heard recently.
-        Duration patience = _options.AnnounceInterval * 3;
-        List<string> silent = [];
-        foreach (ConfiguredServer server in _self.Raft.Configuration.Servers)
-        {
-            bool isHeard = _members.Find(server) is { } member && now - member.HeardAt <= patience;
-            if (server.Suffrage == Suffrage.Voter && server.Id != _self.Id && !isHeard)
-            {
-                silent.Add($"{_members.Display(server.Id)} ({server.Address})");
-            }
-        }
-
-        List<string> causes = [];
-        if (silent.Count > 0)
-        {
-            causes.Add($"no answer from the voters {string.Join(", ", silent)}");
-        }
-
-        if (_self.Raft.IsDisplaced && _self.Raft.Configuration.TryFind(_self.Id, out ConfiguredServer own))
-        {
-            causes.Add($"{_options.Name} runs at {_options.Address} and was at {own.Address}, where its original may still be");
-        }
-
-        if (_isToldFull)
-        {
-            causes.Add($"the disk of {_options.Name} is full");
-        }
-
-        return causes.Count == 0 ? NoLeader : NoLeader with { Text = $"{NoLeader.Text}: {string.Join("; ", causes)}" };
-    }
+    private ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
+        pending.Request is GetAutopilotExplanationRequest && _self.IsStarted ? _reports.ExplainNoLeader(now) : Callers.NoLeader;
 }

@@ -101,7 +101,7 @@ public sealed partial class ServerNode
             IsMember && _self.Raft.Configuration.TryFind(id, out ConfiguredServer server) && server.Disk == disk);
         if (attempt.IsSettled)
         {
-            Complete(pending, ConcludeJoin(attempt));
+            _callers.Complete(pending, ConcludeJoin(attempt));
         }
     }
 

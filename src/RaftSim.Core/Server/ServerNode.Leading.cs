@@ -43,7 +43,7 @@ public sealed partial class ServerNode
 
         AbandonReads();
         RepeatProposed();
-        if (_requests.WaitingCount > 0)
+        if (_callers.Pending.WaitingCount > 0)
         {
             AdvanceWaiting(now);
             ScheduleCheck(now);
@@ -79,7 +79,7 @@ public sealed partial class ServerNode
 
             // Only now is the time that others have led known completely. From here on, this server adds its own.
             ClusterTimeAt(now);
-            acted = _requests.WaitingCount > 0;
+            acted = _callers.Pending.WaitingCount > 0;
             AdvanceWaiting(now);
         }
 

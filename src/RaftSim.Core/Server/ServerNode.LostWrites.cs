@@ -45,7 +45,7 @@ public sealed partial class ServerNode
     // A configuration of this term was committed. It may be the change that the leader of the term was asked for.
     private void NoteConfigurationOf(Term term)
     {
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Forwarded))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
         {
             pending.MayBeDone |= pending.Request is RemoveServerRequest && pending.Term == term;
         }
@@ -54,7 +54,7 @@ public sealed partial class ServerNode
     // A snapshot was installed. It may contain whatever an earlier leader was asked for.
     private void NoteHidden(Term term)
     {
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Forwarded))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
         {
             pending.MayBeDone |= pending.Request.IsWrite;
         }
@@ -72,7 +72,7 @@ public sealed partial class ServerNode
         }
 
         _settledTerm = _committedTerm;
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Forwarded))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
         {
             if (pending.Term >= _committedTerm || pending.IsCommitted)
             {
@@ -81,25 +81,25 @@ public sealed partial class ServerNode
 
             if (pending.Request.IsRepeatable)
             {
-                Repeat(pending);
+                _callers.Pending.MarkRepeated(pending);
             }
             else if (!pending.MayBeDone && pending.Request is not TransferLeadershipRequest && !MayBeProposedAgain(pending))
             {
-                _requests.MarkWaiting(pending);
+                _callers.Pending.MarkWaiting(pending);
             }
         }
 
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Proposed))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
         {
             // An entry of a later term was committed before this index, so the proposed entry is gone, whether or not
             // another one has replaced it.
             if (pending.Term < _committedTerm && pending.Index > _submitted)
             {
-                _requests.MarkWaiting(pending);
+                _callers.Pending.MarkWaiting(pending);
             }
         }
 
-        bool hasWaiting = _requests.WaitingCount > 0;
+        bool hasWaiting = _callers.Pending.WaitingCount > 0;
         AdvanceWaiting(now);
         ScheduleCheck(now);
         return hasWaiting;

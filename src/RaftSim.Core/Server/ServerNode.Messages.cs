@@ -11,7 +11,7 @@ public sealed partial class ServerNode
 
     private void Receive(in Envelope received, MonoTime now)
     {
-        if (!_self.HasConsensus || _forming is not null)
+        if (!_self.HasConsensus || _log.IsForming)
         {
             return;
         }
@@ -66,7 +66,7 @@ public sealed partial class ServerNode
                 TakeRaftMessage(envelope, now);
                 break;
             case ServerMessageKind.StatsRequest:
-                AnswerStats(envelope, (StatsRequest)envelope.Message.Body!, now);
+                _reports.AnswerStats(envelope, (StatsRequest)envelope.Message.Body!, now);
                 break;
             case ServerMessageKind.StatsReply:
                 TakeStats(envelope, (StatsReply)envelope.Message.Body!, now);
@@ -155,7 +155,7 @@ public sealed partial class ServerNode
             CallSilentServers(now);
         }
 
-        if (status.Role == RaftRole.Leader || _isLeaving)
+        if (status.Role == RaftRole.Leader || _departure.IsUnderWay)
         {
             return;
         }

@@ -36,16 +36,16 @@ public sealed partial class ServerNode
         {
             if (!IsOpen(request.Step.Restore))
             {
-                Complete(pending, RestoreGone);
+                _callers.Complete(pending, RestoreGone);
             }
             else if (_restoreProblem is { } problem)
             {
-                Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
+                _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
             }
             else if (_verifying.Restore != request.Step.Restore)
             {
                 // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
-                Complete(pending, _replicated.Restoring!.Term < _self.Raft.Term
+                _callers.Complete(pending, _replicated.Restoring!.Term < _self.Raft.Term
                     ? RestoreGone
                     : new ErrorReply(ServerErrorKind.Refused, $"restore {request.Step.Restore} was not verified"));
             }

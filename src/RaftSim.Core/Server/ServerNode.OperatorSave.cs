@@ -32,11 +32,11 @@ public sealed partial class ServerNode
         else if (copy?.Latest is { } latest && latest.Part == request.Part)
         {
             // The answer was lost, so it is sent again.
-            Complete(pending, latest);
+            _callers.Complete(pending, latest);
         }
         else
         {
-            Complete(pending, new ErrorReply(
+            _callers.Complete(pending, new ErrorReply(
                 ServerErrorKind.NotFound, $"{_options.Name} no longer has the copy of the state that is being saved"));
         }
     }
@@ -47,7 +47,7 @@ public sealed partial class ServerNode
     {
         if (_submitted == LogIndex.Zero)
         {
-            Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has no state to save yet"));
+            _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has no state to save yet"));
             return;
         }
 
@@ -69,7 +69,7 @@ public sealed partial class ServerNode
 
     private void Await(StateCopy copy, PendingRequest pending)
     {
-        _requests.MarkUnderWay(pending, PendingStage.Querying);
+        _callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         copy.Await(pending);
 
         // The copy that has been unused for longest stays at the front.
@@ -105,7 +105,7 @@ public sealed partial class ServerNode
         {
             if (pending.Stage == PendingStage.Querying)
             {
-                Complete(pending, reply);
+                _callers.Complete(pending, reply);
             }
         }
     }

@@ -18,7 +18,7 @@ public sealed partial class ServerNode
         ulong number = _identities.NextNumber();
         if (_self.Raft.RequestRead(number, now) == ProposeResult.Accepted)
         {
-            _requests.MarkUnderWay(pending, PendingStage.Reading);
+            _callers.Pending.MarkUnderWay(pending, PendingStage.Reading);
             _reads.Add(number, pending);
         }
         else
@@ -50,7 +50,7 @@ public sealed partial class ServerNode
         {
             if (pending.Stage == PendingStage.Reading)
             {
-                _requests.MarkWaiting(pending);
+                _callers.Pending.MarkWaiting(pending);
             }
         }
 
@@ -71,7 +71,7 @@ public sealed partial class ServerNode
         }
         else
         {
-            Complete(pending, AnswerLocally(pending.Request));
+            _callers.Complete(pending, AnswerLocally(pending.Request));
         }
     }
 
@@ -82,12 +82,12 @@ public sealed partial class ServerNode
         {
             // Their callers may have given up, but the state machine still has to answer them all.
             string text = $"{_queries.Count} queries wait for the state machine already";
-            Complete(pending, new ErrorReply(ServerErrorKind.Busy, text));
+            _callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, text));
             return;
         }
 
         ulong number = _identities.NextNumber();
-        _requests.MarkUnderWay(pending, PendingStage.Querying);
+        _callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         _queries.Add(number, pending);
         pending.Index = _submitted;
         _apply.Query(number, question);
@@ -97,7 +97,7 @@ public sealed partial class ServerNode
     {
         if (_queries.Remove(number, out PendingRequest? pending) && pending.Stage == PendingStage.Querying)
         {
-            Complete(pending, (result.Result, pending.ForwardedBy) switch
+            _callers.Complete(pending, (result.Result, pending.ForwardedBy) switch
             {
                 (null, _) => new ErrorReply(ServerErrorKind.Refused, result.Error),
                 ({ Length: > ForwardedAnswerMax } answer, not null) => new ErrorReply(

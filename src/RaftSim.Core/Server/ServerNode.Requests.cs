@@ -11,10 +11,6 @@ public sealed partial class ServerNode
     private static readonly Duration _answerCheck = Duration.Milliseconds(250);
     private static readonly Duration _repeatAfter = Duration.Seconds(1);
 
-    // The stages of requests that have begun on this server. Their outcome depends on the log, the majority or the state machine.
-    private static ReadOnlySpan<PendingStage> UnderWay =>
-        [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring];
-
     private readonly CommandWindow _taken = new();
     private MonoTime _checkRequestsAt = MonoTime.Never;
 
@@ -26,23 +22,23 @@ public sealed partial class ServerNode
             return;
         }
 
-        PendingRequest pending = new(_identities.NextCommand(_self.Id), request is LeaveRequest ? BeginLeave() : request)
+        PendingRequest pending = new(_identities.NextCommand(_self.Id), request is LeaveRequest ? _departure.Begin() : request)
         {
             RequestId = requestId,
             IsLeave = request is LeaveRequest,
             HoldUntil = now + _options.RpcHoldTimeout,
             Deadline = now + _options.RequestTimeout,
         };
-        Invariant.Require(_requests.TryAdd(pending));
+        Invariant.Require(_callers.Pending.TryAdd(pending));
         Advance(pending, now);
         ScheduleCheck(now);
     }
 
     private ErrorReply? Objection(ServerRequest request, MonoTime now)
     {
-        if (_requests.Count >= Limits.PendingRequestsMax)
+        if (_callers.Pending.Count >= Limits.PendingRequestsMax)
         {
-            return new ErrorReply(ServerErrorKind.Busy, $"{_requests.Count} requests are waiting already");
+            return new ErrorReply(ServerErrorKind.Busy, $"{_callers.Pending.Count} requests are waiting already");
         }
 
         if (request is LeaveRequest && !_self.IsStarted)
@@ -61,7 +57,7 @@ public sealed partial class ServerNode
     // Takes the next step for a request: carries it out here, sends it to the leader, or leaves it waiting.
     private void Advance(PendingRequest pending, MonoTime now)
     {
-        if (!_self.IsStarted || _forming is not null)
+        if (!_self.IsStarted || _log.IsForming)
         {
             return;
         }
@@ -69,7 +65,7 @@ public sealed partial class ServerNode
         IConsensus raft = _self.Raft;
         if (pending.Request is GetAgentRequest)
         {
-            Complete(pending, DescribeAgent(now));
+            _callers.Complete(pending, _reports.DescribeAgent(now));
         }
         else if (pending.Request is JoinRequest)
         {
@@ -83,7 +79,7 @@ public sealed partial class ServerNode
         {
             // This applies even if this server leads again: the server that forwarded the request relies on it being
             // proposed in that term only.
-            Complete(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+            _callers.Complete(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
         }
         else if (raft.Role == RaftRole.Leader)
         {
@@ -91,14 +87,14 @@ public sealed partial class ServerNode
         }
         else if (!raft.Leader.IsNone && ObjectionForLeader(pending.Request) is { } objection)
         {
-            Complete(pending, objection);
+            _callers.Complete(pending, objection);
         }
         else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending))
         {
             ForwardedRequest forwarded = new(pending.Command, pending.Request) { Term = raft.Term };
             if (_outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
-                _requests.MarkForwarded(pending, raft.Leader, raft.Term, now);
+                _callers.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
             }
         }
     }
@@ -122,17 +118,17 @@ public sealed partial class ServerNode
 
         if (_self.Raft.Role != RaftRole.Leader || _self.Raft.Term != forwarded.Term)
         {
-            Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+            _callers.Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
             return;
         }
 
         if (Objection(forwarded.Request, now) is ErrorReply objection)
         {
-            Reply(pending, objection);
+            _callers.Reply(pending, objection);
             return;
         }
 
-        if (!_requests.TryAdd(pending))
+        if (!_callers.Pending.TryAdd(pending))
         {
             return;
         }
@@ -149,7 +145,8 @@ public sealed partial class ServerNode
 
     private void TakeForwardedReply(ForwardedReply message, MonoTime now)
     {
-        if (_requests.Find(message.Command) is not { Stage: PendingStage.Forwarded } pending || pending.Term != message.Term)
+        if (_callers.Pending.Find(message.Command) is not { Stage: PendingStage.Forwarded } pending
+            || pending.Term != message.Term)
         {
             return;
         }
@@ -159,11 +156,11 @@ public sealed partial class ServerNode
         switch (message.Reply)
         {
             case ErrorReply { Kind: ServerErrorKind.NotLeader } when pending.Request.IsRepeatable:
-                Repeat(pending);
+                _callers.Pending.MarkRepeated(pending);
                 ScheduleCheck(now);
                 break;
             case ErrorReply { Kind: ServerErrorKind.NotLeader }:
-                _requests.MarkWaiting(pending);
+                _callers.Pending.MarkWaiting(pending);
                 ScheduleCheck(now);
                 break;
             case ErrorReply { Kind: not ServerErrorKind.SessionGone }
@@ -173,44 +170,23 @@ public sealed partial class ServerNode
                 pending.MayBeDone = true;
                 break;
             case ErrorReply error:
-                Complete(pending, error with { Forwarded = true });
+                _callers.Complete(pending, error with { Forwarded = true });
                 break;
             default:
-                Complete(pending, message.Reply);
+                _callers.Complete(pending, message.Reply);
                 break;
-        }
-    }
-
-    private void Complete(PendingRequest pending, ServerReply reply)
-    {
-        _requests.Remove(pending);
-        reply = pending.IsLeave ? SettleLeave(reply) : reply;
-        bool saysNothingDone = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
-        Reply(pending, pending.MayBeDone && saysNothingDone ? OutcomeUnknown : reply);
-    }
-
-    private void Reply(PendingRequest pending, ServerReply reply)
-    {
-        if (pending.RequestId is ulong requestId)
-        {
-            _events.Reply(requestId, reply);
-        }
-        else if (pending.ForwardedBy is { } by)
-        {
-            _outbox.Send(by.Id, by.Disk, by.Address, Lane.Bulk,
-                ServerMessage.Of(new ForwardedReply(pending.Command, reply) { Term = by.Term }));
         }
     }
 
     private void ScheduleCheck(MonoTime now)
     {
-        if (_requests.Count == 0)
+        if (_callers.Pending.Count == 0)
         {
             _checkRequestsAt = MonoTime.Never;
             return;
         }
 
-        MonoTime due = now + (_requests.WaitingCount > 0 ? _waitingCheck : _answerCheck);
+        MonoTime due = now + (_callers.Pending.WaitingCount > 0 ? _waitingCheck : _answerCheck);
         due = _overdueAt > now ? MonoTime.Min(due, _overdueAt) : due;
 
         // A check that is already due stays due. Otherwise a server that always has inputs would never check.
@@ -219,26 +195,27 @@ public sealed partial class ServerNode
 
     private void CheckRequests(MonoTime now)
     {
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Forwarded))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
         {
             // A repeatable request may be sent again. Any other write can only wait for its answer.
             if (IsLate(pending, now) || IsOverdue(pending, now))
             {
-                Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
+                _callers.Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
             }
             else if (pending.Request.IsRepeatable && now >= pending.SentAt + _repeatAfter)
             {
-                Repeat(pending);
+                _callers.Pending.MarkRepeated(pending);
             }
         }
 
-        foreach (PendingStage stage in UnderWay)
+        foreach (PendingStage stage in Callers.UnderWay)
         {
-            foreach (PendingRequest pending in _requests.Of(stage))
+            foreach (PendingRequest pending in _callers.Pending.Of(stage))
             {
                 if (IsLate(pending, now) || IsOverdue(pending, now))
                 {
-                    Complete(pending, stage == PendingStage.Querying ? NoAnswer("state machine") : OutcomeOf(pending, now));
+                    _callers.Complete(
+                        pending, stage == PendingStage.Querying ? NoAnswer("state machine") : OutcomeOf(pending, now));
                 }
             }
         }
@@ -262,7 +239,7 @@ public sealed partial class ServerNode
     private void AdvanceWaiting(MonoTime now)
     {
         // Of() returns a shared buffer, so this list does not change when Advance answers or moves a request.
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Waiting))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Waiting))
         {
             if (now < GiveUpAt(pending) || IsStateChecked(pending))
             {
@@ -270,7 +247,7 @@ public sealed partial class ServerNode
             }
             else
             {
-                Complete(pending, GiveUp(pending, now));
+                _callers.Complete(pending, GiveUp(pending, now));
             }
         }
     }
@@ -301,31 +278,9 @@ public sealed partial class ServerNode
             : new ErrorReply(ServerErrorKind.NotReady, "Not ready to serve consistent reads");
     }
 
-    private static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, "No cluster leader");
-
     private ErrorReply NoAnswer(string subject) =>
         new(ServerErrorKind.NoLeader, $"the {subject} has not answered within {_options.RequestTimeout}");
 
     private ErrorReply OutcomeOf(PendingRequest pending, MonoTime now) =>
-        pending.Request.IsWrite ? OutcomeUnknown : NoLeaderFor(pending, now);
-
-    private static ErrorReply OutcomeUnknown => new(ServerErrorKind.OutcomeUnknown,
-        "outcome unknown: the leader did not answer in time, the change may or may not be made");
-
-    // Answers all callers of this server because it stops. Requests that were neither sent nor proposed have certainly changed
-    // nothing. Other servers get no answer for theirs: they ask the next leader, or learn the outcome from their own log.
-    private void AnswerEverything()
-    {
-        foreach (PendingStage stage in (ReadOnlySpan<PendingStage>)[PendingStage.Waiting, PendingStage.Forwarded, .. UnderWay])
-        {
-            foreach (PendingRequest pending in _requests.Of(stage))
-            {
-                if (pending.ForwardedBy is null)
-                {
-                    bool mayBeDone = stage != PendingStage.Waiting && pending.Request.IsWrite;
-                    Complete(pending, mayBeDone ? OutcomeUnknown : NoLeader);
-                }
-            }
-        }
-    }
+        pending.Request.IsWrite ? Callers.OutcomeUnknown : NoLeaderFor(pending, now);
 }

@@ -20,7 +20,7 @@ public sealed partial class ServerNode
         LogIndex last = _snapshots.Current?.Last.Index ?? LogIndex.Zero;
         if (start > last)
         {
-            Fail(RecoveredState.MissingBefore(start, last));
+            _shutdown.Fail(RecoveredState.MissingBefore(start, last));
         }
         else if (_snapshots.Current is null)
         {
@@ -43,7 +43,7 @@ public sealed partial class ServerNode
         if (result.Error.Length > 0)
         {
             // The stored snapshot is intact, so another attempt would fail, too, and the state is no longer known.
-            Fail($"the snapshot cannot be restored: {result.Error}");
+            _shutdown.Fail($"the snapshot cannot be restored: {result.Error}");
         }
         else if (result.Kind == SnapshotOpKind.CommitRestore)
         {
@@ -88,7 +88,7 @@ public sealed partial class ServerNode
     {
         if (restore.Manifest is null)
         {
-            Fail($"snapshot of index {restore.Snapshot.Last.Index}: {restore.Problem}");
+            _shutdown.Fail($"snapshot of index {restore.Snapshot.Last.Index}: {restore.Problem}");
             return;
         }
 
@@ -123,12 +123,12 @@ public sealed partial class ServerNode
         DropRestoreBefore(new Term(ulong.MaxValue), last);
         _isApplying = true;
         _bytesSinceSnapshot = 0;
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Proposed))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
         {
             if (pending.Index <= last)
             {
                 // It is no longer possible to find out which entry was committed at this index.
-                Complete(pending, OutcomeUnknown);
+                _callers.Complete(pending, Callers.OutcomeUnknown);
             }
         }
 

@@ -87,22 +87,15 @@ public sealed partial class ServerNode
     private static ErrorReply Gone(ReasonCode reason, string text) =>
         new(ServerErrorKind.SessionGone, text) { Reason = reason };
 
-    // The request may have been carried out, and repeating it does no harm. So it is repeated until there is an answer.
-    private void Repeat(PendingRequest pending)
-    {
-        pending.MayBeDone |= pending.Request.IsWrite;
-        _requests.MarkWaiting(pending);
-    }
-
     // Repeats commands that this server has proposed for its own callers in earlier terms: it cannot finish them, but
     // the next leader can. Commands that it proposed in the very step in which it was elected are still under way.
     private void RepeatProposed()
     {
-        foreach (PendingRequest pending in _requests.Of(PendingStage.Proposed))
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
         {
             if (pending.Request.IsRepeatable && pending.ForwardedBy is null && pending.Term != _leadingTerm)
             {
-                Repeat(pending);
+                _callers.Pending.MarkRepeated(pending);
             }
         }
     }

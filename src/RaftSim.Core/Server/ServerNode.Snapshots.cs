@@ -14,7 +14,6 @@ public sealed partial class ServerNode
     private bool _isSnapshotWanted;
     private MonoTime _snapshotNotBefore;
     private long _bytesSinceSnapshot;
-    private LogIndex _released;
 
     private void TakeSnapshotIfDue(MonoTime now)
     {
@@ -146,7 +145,7 @@ public sealed partial class ServerNode
                         $"{happened.Text}; another snapshot will take its place");
                     break;
                 case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
-                    Fail(happened.Text);
+                    _shutdown.Fail(happened.Text);
                     break;
                 default:
                     throw new InvariantException($"unknown event {happened.Kind} of the snapshots");
@@ -181,20 +180,9 @@ public sealed partial class ServerNode
             // The server retries sooner than with a snapshot of its own state, because it is of no use to the cluster
             // until it has this one.
             _fetch = null;
-            _fetchNotBefore = now + _spaceRetry;
+            _fetchNotBefore = now + DurableLog.SpaceRetry;
             _events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
                 $"no snapshot of index {fetch.Last.Index} was fetched: the disk is full");
-        }
-    }
-
-    // A durable snapshot includes the entries that the engine has dropped from its log, so the disk can drop them, too.
-    private void ReleaseLog()
-    {
-        LogIndex start = _self.Raft.LogStart.Index;
-        if (start > _released)
-        {
-            _released = start;
-            _log.Release(start);
         }
     }
 }

@@ -5,12 +5,7 @@ namespace RaftSim.Server;
 // Starts a server from its data folder: recovery, and the forming of a first cluster.
 public sealed partial class ServerNode
 {
-    // The batch that forms a cluster comes before all batches of the Raft engine, so their numbers are increased by one.
-    private const ulong FormingSequence = 1;
-
     private static readonly Term _formingTerm = new(1);
-
-    private RecoveredState? _forming;
 
     // Whether the formation delay has passed.
     private bool _hasListened;
@@ -64,7 +59,7 @@ public sealed partial class ServerNode
     private void TryForm(MonoTime now)
     {
         _hasListened = now - _self.StartedAt >= _options.FormationDelay;
-        if (_forming is not null || !_self.Cluster.IsNone || !_self.IsEmpty || !MayForm || !_hasListened
+        if (_log.IsForming || !_self.Cluster.IsNone || !_self.IsEmpty || !MayForm || !_hasListened
             || _first!.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
         {
             return;
@@ -74,16 +69,13 @@ public sealed partial class ServerNode
         [
             new(new LogIndex(1), _formingTerm, EntryKind.Configuration, _options.Raft.Codec.Encode(configuration)),
         ];
-        _forming = new RecoveredState
+        _log.WriteFirst(new RecoveredState
         {
             Cluster = _identities.NewClusterId(),
             HardState = new HardState(_formingTerm, default),
             Entries = entries,
-        };
-        _log.Append(new LogBatch(
-            FormingSequence, _forming.Cluster, _forming.HardState, null, new ReadOnlyMemory<LogEntry>[] { entries }));
-        _log.Flush();
-        TakeLogEvents(now);
+        });
+        HandleLogEvents(now);
     }
 
     private bool HasDistinctNames(Configuration configuration)
@@ -104,10 +96,8 @@ public sealed partial class ServerNode
         return true;
     }
 
-    private void FinishForming(MonoTime now)
+    private void FinishForming(RecoveredState formed, MonoTime now)
     {
-        RecoveredState formed = _forming!;
-        _forming = null;
         _self.EnterCluster(formed.Cluster, isSaved: true);
         StartRaft(formed, now);
         _events.Raise(ServerEventKind.ClusterFormed, new(EventAction.FormCluster, EventPhase.Done),

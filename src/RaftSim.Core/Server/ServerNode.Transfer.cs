@@ -20,7 +20,7 @@ public sealed partial class ServerNode
         {
             if (!TryFindServer(_self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer named))
             {
-                Complete(pending, NotInConfiguration(request.Id, request.Address));
+                _callers.Complete(pending, NotInConfiguration(request.Id, request.Address));
                 return;
             }
 
@@ -38,20 +38,20 @@ public sealed partial class ServerNode
         {
             case ProposeResult.Accepted:
                 pending.Term = outcome.Term;
-                _requests.MarkUnderWay(pending, PendingStage.Transferring);
+                _callers.Pending.MarkUnderWay(pending, PendingStage.Transferring);
                 _transfer = pending;
                 _transferTo = outcome.Server;
                 _transferAttempts = 1;
                 break;
             case ProposeResult.NoChange:
-                Complete(pending, MovedTo(_self.Id));
+                _callers.Complete(pending, MovedTo(_self.Id));
                 break;
             case ProposeResult.NotLeader or ProposeResult.TransferInProgress:
                 // The request waits, because nothing was done, and the transfer may be possible in a moment.
                 pending.Obstacle = outcome.Result == ProposeResult.NotLeader ? null : TextOf(outcome.Result);
                 break;
             default:
-                Complete(pending, TransferFailed(TextOf(outcome.Result)));
+                _callers.Complete(pending, TransferFailed(TextOf(outcome.Result)));
                 break;
         }
     }
@@ -79,7 +79,7 @@ public sealed partial class ServerNode
         else if (!stillLeads && !raft.Leader.IsNone)
         {
             _transfer = null;
-            Complete(pending, raft.Leader == _transferTo
+            _callers.Complete(pending, raft.Leader == _transferTo
                 ? MovedTo(raft.Leader)
                 : TransferFailed(
                     $"{_members.Display(raft.Leader)} was elected instead") with { Reason = ReasonCode.AnotherElected });
@@ -102,7 +102,7 @@ public sealed partial class ServerNode
         }
 
         _transfer = null;
-        Complete(pending, TransferFailed(error));
+        _callers.Complete(pending, TransferFailed(error));
     }
 
     private TransferLeadershipReply MovedTo(ServerId to) => new(_self.Id, _options.Address, to, _members.AddressOf(to));

@@ -23,7 +23,7 @@ public sealed partial class ServerNode
             }
             else if (announcement.CommandLevel < ClusterCommand.Level)
             {
-                Complete(pending, TooOld(server.Id, announcement));
+                _callers.Complete(pending, TooOld(server.Id, announcement));
                 return true;
             }
         }

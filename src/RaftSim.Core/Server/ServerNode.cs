@@ -16,6 +16,11 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
+    private readonly Departure _departure;
+    private readonly Callers _callers;
+    private readonly Shutdown _shutdown;
+    private readonly DurableLog _log;
+    private readonly StatusReports _reports;
     private readonly ThisServer _self;
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
@@ -23,12 +28,10 @@ public sealed partial class ServerNode
     private readonly IApplyStage _apply;
     private readonly Prng _prng;
     private readonly Identities _identities;
-    private readonly WriteAheadLog _log;
     private readonly SnapshotStore _snapshots;
     private readonly ReplicatedState _replicated = new();
     private readonly ClusterState _state;
     private readonly AutopilotDriver _autopilot;
-    private readonly PendingRequests _requests = new();
     private readonly IConsensusEngine? _engine;
 
     private FirstCluster? _first;
@@ -85,14 +88,11 @@ public sealed partial class ServerNode
         _view = new AutopilotView(options, _members.Table, _members.Detector, _members.Names);
         _autopilot = new AutopilotDriver(
             options.AutopilotStateInterval, options.AutopilotReconcileInterval, new AutopilotPromoter(), _identities.FirstRound);
-        _log = new WriteAheadLog(disk, new WriteAheadLogOptions
-        {
-            SegmentBytes = options.SegmentBytes,
-            MarksOnRequest = true,
-            RequestedId = options.Id,
-            NewId = _identities.NewServerId(),
-            NewDisk = _identities.NewDiskId(),
-        });
+        _departure = new Departure(_self, _events);
+        _callers = new Callers(_events, _outbox, _departure);
+        _shutdown = new Shutdown(_self, _events, _callers, _departure);
+        _log = new DurableLog(_self, _events, _shutdown, _identities, disk);
+        _reports = new StatusReports(_self, _members, _outbox, _log);
         _snapshots = new SnapshotStore(disk);
         _log.Open();
     }
@@ -123,6 +123,12 @@ public sealed partial class ServerNode
     /// <summary>On the leader: the autopilot's latest state; <see langword="null"/> elsewhere and before the first one.</summary>
     public AutopilotState? AutopilotState => _autopilot.State;
 
+    /// <summary>
+    /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer
+    /// leads and its requests are answered, if waiting for that is pointless, or after one election timeout.
+    /// </summary>
+    public bool IsReadyToStop => _shutdown.IsReady;
+
     /// <summary>The latest time for the next call of <see cref="Handle"/>, even without inputs.</summary>
     public MonoTime NextDeadline
     {
@@ -130,15 +136,15 @@ public sealed partial class ServerNode
         {
             if (_self.IsFailed || !_self.HasConsensus)
             {
-                return _requests.Count > 0 && !_self.IsFailed ? _checkRequestsAt : MonoTime.Never;
+                return _callers.Pending.Count > 0 && !_self.IsFailed ? _checkRequestsAt : MonoTime.Never;
             }
 
-            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _announceAt), _retrySpaceAt);
-            next = MonoTime.Min(next, MonoTime.Min(_tellNewsAt, _isStopFinished ? MonoTime.Never : _stopBy));
+            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _announceAt), _log.NextDeadline);
+            next = MonoTime.Min(next, MonoTime.Min(_tellNewsAt, _shutdown.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_copiesExpireAt, _abandonRestoreAt));
             next = _autopilot.IsRunning ? MonoTime.Min(next, _autopilot.NextDeadline) : next;
             next = _fetch is null ? next : MonoTime.Min(next, _fetch.RetryAt);
-            return _requests.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
+            return _callers.Pending.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
         }
     }
 
@@ -180,16 +186,19 @@ public sealed partial class ServerNode
             }
 
             RetryFetchIfDue(now);
-            RetrySpaceIfDue(now);
+            _log.RetrySpaceIfDue(now);
         }
 
-        if (_requests.Count > 0 && now >= _checkRequestsAt)
+        if (_callers.Pending.Count > 0 && now >= _checkRequestsAt)
         {
             CheckRequests(now);
         }
 
         CarryOut(now);
-        FinishStop(now);
+        if (_shutdown.Advance(now))
+        {
+            _log.MarkIfIdle();
+        }
     }
 
     /// <summary>
@@ -226,7 +235,7 @@ public sealed partial class ServerNode
                 TakeSnapshotStep(input.Number, (SnapshotOpResult)input.Body!, now);
                 break;
             case ServerInputKind.StopRequested:
-                BeginStop(now);
+                _shutdown.Begin(now);
                 break;
             case ServerInputKind.Refused:
                 TakeRefusal(new ServerAddress((string)input.Body!), now);
@@ -235,6 +244,21 @@ public sealed partial class ServerNode
                 break;
             default:
                 throw new InvariantException($"unknown input {input.Kind}");
+        }
+    }
+
+    private void HandleLogEvents(MonoTime now)
+    {
+        while (_log.TryReachMilestone(now, out RecoveredState? formed))
+        {
+            if (formed is null)
+            {
+                _snapshots.Open(Id, Disk);
+            }
+            else
+            {
+                FinishForming(formed, now);
+            }
         }
     }
 
@@ -249,15 +273,7 @@ public sealed partial class ServerNode
         else
         {
             _log.Complete(completion);
-            _self.Identify(_log.Id, _log.Disk);
-            TakeLogEvents(now);
+            HandleLogEvents(now);
         }
-    }
-
-    private void Fail(string text)
-    {
-        _self.MarkFailed();
-        AnswerEverything();
-        _events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
     }
 }

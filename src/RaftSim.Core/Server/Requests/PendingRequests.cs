@@ -36,6 +36,13 @@ internal sealed class PendingRequests
     /// <summary>Records that nothing was done for a request, or that what was done is certainly undone.</summary>
     public void MarkWaiting(PendingRequest pending) => Move(pending, PendingStage.Waiting);
 
+    /// <summary>Records that a repeatable request is to be sent again, although it may have been carried out.</summary>
+    public void MarkRepeated(PendingRequest pending)
+    {
+        pending.MayBeDone |= pending.Request.IsWrite;
+        MarkWaiting(pending);
+    }
+
     /// <summary>Records that a request was sent to the leader of a term.</summary>
     public void MarkForwarded(PendingRequest pending, ServerId leader, Term term, MonoTime now)
     {

@@ -1,0 +1,36 @@
+namespace RaftSim.Server;
+
+/// <summary>Tracks whether this server leaves its cluster for good.</summary>
+internal sealed class Departure(ThisServer self, Reporter events)
+{
+    /// <summary>Whether the server is leaving. It must not announce itself then, or the leader would admit it again.</summary>
+    public bool IsUnderWay { get; private set; }
+
+    /// <summary>Whether the leader has removed the server, so that it stops.</summary>
+    public bool IsDone { get; private set; }
+
+    /// <summary>Begins to leave, and returns the request by which the leader removes this server.</summary>
+    public RemoveServerRequest Begin()
+    {
+        IsUnderWay = true;
+        return new RemoveServerRequest(self.Id.Value, null);
+    }
+
+    /// <summary>
+    /// Turns the leader's answer into that for the caller. An earlier request may have removed the server already.
+    /// </summary>
+    public ServerReply Settle(ServerReply reply)
+    {
+        if (reply is not (DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound }))
+        {
+            // A server that was removed after all joins again. So it is never left running without a cluster.
+            IsUnderWay = false;
+            return reply;
+        }
+
+        IsDone = true;
+        events.Raise(ServerEventKind.Membership, new(EventAction.LeaveCluster, EventPhase.Done),
+            $"{self.Options.Name} has left the cluster {self.Cluster} for good, and stops");
+        return new DoneReply();
+    }
+}

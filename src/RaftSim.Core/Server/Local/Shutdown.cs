@@ -1,0 +1,81 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Ends a server. In a graceful stop, leadership moves to another voter first (dissertation §3.10), and requests under way are
+/// answered. After a fatal error, the server stops at once.
+/// </summary>
+internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers, Departure departure)
+{
+    private MonoTime _stopBy = MonoTime.Never;
+    private bool _isFinished;
+
+    // The last term in which this server looked for a successor while it was stopping, and whether it found one.
+    private Term _handedOverIn;
+    private bool _hasSuccessor;
+
+    /// <summary>Whether a stop was requested, and the server can be stopped now.</summary>
+    public bool IsReady => _stopBy != MonoTime.Never && (_isFinished || self.IsFailed);
+
+    public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopBy;
+
+    /// <summary>Stops the server at once, because it cannot continue. The text says why.</summary>
+    public void Fail(string text)
+    {
+        self.MarkFailed();
+        callers.AnswerAll();
+        events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
+    }
+
+    /// <summary>Begins a graceful stop, which takes at most one election timeout.</summary>
+    public void Begin(MonoTime now)
+    {
+        if (_stopBy == MonoTime.Never)
+        {
+            _stopBy = now + self.Options.ElectionTimeout;
+        }
+    }
+
+    /// <summary>Looks for a successor, once in each term that this server leads while it stops.</summary>
+    public void HandOverIfStopping(MonoTime now)
+    {
+        if (_stopBy == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _handedOverIn == self.Raft.Term)
+        {
+            return;
+        }
+
+        ProposeOutcome outcome = self.Raft.TransferLeadership(null, now);
+        _handedOverIn = self.Raft.Term;
+        _hasSuccessor = outcome.Result is ProposeResult.Accepted or ProposeResult.TransferInProgress;
+    }
+
+    /// <summary>Checks whether the stop has finished. Returns whether the server is stopping at all.</summary>
+    public bool Advance(MonoTime now)
+    {
+        if (departure.IsDone)
+        {
+            Begin(now);
+        }
+
+        if (_stopBy == MonoTime.Never)
+        {
+            return false;
+        }
+
+        _isFinished |= !self.HasConsensus || now >= _stopBy || !IsWorthWaiting(self.Raft);
+        return true;
+    }
+
+    private bool IsWorthWaiting(IConsensus raft)
+    {
+        if (raft.Role == RaftRole.Leader)
+        {
+            // A single voter needs no other server to finish what it has begun.
+            return _hasSuccessor || (raft.Configuration.VoterCount == 1 && callers.Pending.Count > 0);
+        }
+
+        // There is no leader at the moment: the successor is being elected.
+        return raft.Leader.IsNone ? _hasSuccessor : callers.Pending.Count > 0;
+    }
+}

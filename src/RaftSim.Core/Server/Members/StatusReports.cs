@@ -1,0 +1,118 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Describes what this server knows about itself, the others and the configuration, with or without a leader.</summary>
+internal sealed class StatusReports(ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log)
+{
+    /// <summary>Describes this server and all that it knows of.</summary>
+    public AgentReply DescribeAgent(MonoTime now)
+    {
+        RaftStatus status = self.Raft.Status;
+        return new AgentReply(status, MemberView.WithoutReplaced(ListMembers(status, now)))
+        {
+            Leader = status.Leader.IsNone ? default : members.AddressOf(status.Leader),
+            LeaderContact = status.LeaderContact is { } heard ? now - heard : null,
+            RecoveredThrough = self.RecoveredThrough,
+        };
+    }
+
+    /// <summary>Lists all servers, including those that others have replaced.</summary>
+    public MemberView.Sighting[] ListMembers(RaftStatus status, MonoTime now) =>
+        members.View.List(status, members.LeadsSince, self.RecoveredThrough, now);
+
+    /// <summary>Describes the latest Raft configuration.</summary>
+    public RaftConfigurationReply DescribeConfiguration()
+    {
+        RaftStatus status = self.Raft.Status;
+        List<RaftConfigurationServer> servers = [];
+        foreach (ConfiguredServer server in status.Configuration.Servers)
+        {
+            int protocol = server.Id == self.Id
+                ? AutopilotView.RaftProtocol
+                : members.Table.FindLatest(server.Address)?.Announcement?.RaftProtocol
+                    ?? members.Roster.Find(server.Id)?.Member.RaftProtocol ?? 0;
+            servers.Add(new RaftConfigurationServer(
+                server.Id, NodeNameAt(server.Address), server.Address, server.Id == status.Leader, server.Suffrage,
+                protocol > 0 ? protocol.ToString(CultureInfo.InvariantCulture) : "unknown"));
+        }
+
+        return new RaftConfigurationReply(status.ConfigurationIndex, servers)
+        {
+            Commit = status.Commit,
+            Absent =
+            [
+                .. status.Configuration.Absent.Select(server => new RaftConfigurationServer(
+                    server.Id, server.JoinedAs.Length > 0 ? server.JoinedAs : NodeNameAt(server.Address), server.Address,
+                    IsLeader: false, Suffrage.NonVoter, "unknown")),
+            ],
+        };
+    }
+
+    /// <summary>Answers the leader's request for stats, and adopts the news about other servers that comes with it.</summary>
+    public void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
+    {
+        RaftStatus status = self.Raft.Status;
+        if (envelope.From == status.Leader && request.Round != 0)
+        {
+            members.Roster.Take(request.Roster, now);
+        }
+
+        Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
+        contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
+        outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(
+            new StatsReply(request.Round, new ServerStats(contact, status.LastTerm, status.LastIndex))
+            {
+                IsDiskFull = log.IsDiskFull,
+                RosterVersion = members.Roster.Version,
+            }));
+    }
+
+    /// <summary>Whether a server's disk was full when it last reported.</summary>
+    public bool IsDiskFull(ServerId id) => id == self.Id ? log.IsDiskFull : members.Table.FindLatest(id)?.IsDiskFull == true;
+
+    /// <summary>Returns the answer that no leader was found, with the causes that this server can see.</summary>
+    public ErrorReply ExplainNoLeader(MonoTime now)
+    {
+        // Without a leader, every server announces itself to all others, so each one should have been heard recently.
+        Duration patience = self.Options.AnnounceInterval * 3;
+        List<string> silent = [];
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            bool isHeard = members.Find(server) is { } member && now - member.HeardAt <= patience;
+            if (server.Suffrage == Suffrage.Voter && server.Id != self.Id && !isHeard)
+            {
+                silent.Add($"{members.Display(server.Id)} ({server.Address})");
+            }
+        }
+
+        List<string> causes = [];
+        if (silent.Count > 0)
+        {
+            causes.Add($"no answer from the voters {string.Join(", ", silent)}");
+        }
+
+        if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer own))
+        {
+            causes.Add(
+                $"{self.Options.Name} runs at {self.Options.Address} and was at {own.Address}, where its original may still be");
+        }
+
+        if (log.IsDiskFull)
+        {
+            causes.Add($"the disk of {self.Options.Name} is full");
+        }
+
+        return causes.Count == 0
+            ? Callers.NoLeader
+            : Callers.NoLeader with { Text = $"{Callers.NoLeader.Text}: {string.Join("; ", causes)}" };
+    }
+
+    private string NodeNameAt(ServerAddress address)
+    {
+        string name = members.Names.At(address);
+        return name.Length == 0 ? MemberView.Unknown : name;
+    }
+}
