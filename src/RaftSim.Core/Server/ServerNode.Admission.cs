@@ -74,7 +74,7 @@ public sealed partial class ServerNode
 
     // A server that votes as soon as it is added must have been stable before.
     private bool IsStable(Member member, MonoTime now) =>
-        now - member.SteadySince >= (_state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+        now - member.SteadySince >= (_applier.State.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
 
     // Refuses an unlisted server while a member runs an older release. Such a member would drop from the configuration
     // what distinguishes a server that joined by request from a listed one.

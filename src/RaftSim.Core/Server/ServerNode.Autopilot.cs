@@ -161,9 +161,9 @@ public sealed partial class ServerNode
     }
 
     // Switches off the settings that need servers without a vote, if the engine does not support such servers.
-    private AutopilotConfig? EffectiveSettings => _state.Autopilot is { } settings && !_self.HasNonVoters
+    private AutopilotConfig? EffectiveSettings => _applier.State.Autopilot is { } settings && !_self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
-        : _state.Autopilot;
+        : _applier.State.Autopilot;
 
     private void ReportSilence(MonoTime now)
     {

@@ -1,21 +1,12 @@
 using System.Text;
-using RaftSim.Autopilot;
 using RaftSim.Raft;
-using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
 // Carries out the effects of the inputs: writes, messages, applied commands and events.
 public sealed partial class ServerNode
 {
-    // After a restart, the whole log has to be applied, so it is submitted in parts.
-    private const int SubmittedMax = 1_000;
-
-    private readonly Queue<(LogIndex Index, CommandId Command)> _resultsWanted = new();
-    private readonly List<AppliedEntry> _forStateMachine = [];
     private Told _told;
-    private LogIndex _submitted;
-    private LogIndex _applied;
 
     private void CarryOut(MonoTime now)
     {
@@ -27,7 +18,11 @@ public sealed partial class ServerNode
         bool isSettling;
         do
         {
-            NoteLeader(now);
+            if (_lostWrites.NoteLeader(now))
+            {
+                ScheduleCheck(now);
+            }
+
             NoteLeadership(now);
             _shutdown.HandOverIfStopping(now);
             SettleTransfer(now);
@@ -66,10 +61,7 @@ public sealed partial class ServerNode
         _outbox.SendAll(ready.Messages);
         foreach (ReadOnlyMemory<LogEntry> slice in ready.Committed)
         {
-            foreach (ref readonly LogEntry entry in slice.Span)
-            {
-                Commit(entry);
-            }
+            _applier.Commit(slice.Span);
         }
 
         if (ready.Install is { } offer)
@@ -89,175 +81,8 @@ public sealed partial class ServerNode
     {
         _outbox.ReportUnreachable(now);
         TakeOffer(now);
-        if (_submitted > _applied && _forStateMachine.Count == 0 && !_isApplying)
-        {
-            _applied = _submitted;
-            _self.Raft.Applied(_applied, now);
-            Adopt(now);
-        }
-        else if (_forStateMachine.Count > 0)
-        {
-            SubmitToStateMachine();
-        }
-
+        _applier.Flush(now);
         AnswerReads();
-    }
-
-    private void SubmitToStateMachine()
-    {
-        _isApplying = true;
-        _lastHandedOver = _submitted;
-        _apply.Submit(_forStateMachine.ToArray(), _submitted);
-        _forStateMachine.Clear();
-    }
-
-    private readonly WireDecoder _decoder = new();
-    private bool _isApplying;
-    private LogIndex _lastHandedOver;
-
-    private void TakeApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
-    {
-        if (_verifying.Index > LogIndex.Zero && _verifying.Index <= through)
-        {
-            NoteVerified(results);
-        }
-
-        int next = 0;
-        while (_resultsWanted.TryPeek(out (LogIndex Index, CommandId Command) wanted) && wanted.Index <= through)
-        {
-            _resultsWanted.Dequeue();
-            while (next < results.Count && results[next].Index < wanted.Index)
-            {
-                next++;
-            }
-
-            ApplyResult result = next < results.Count && results[next].Index == wanted.Index
-                ? results[next]
-                : throw new InvariantException($"the apply stage has no result for index {wanted.Index}");
-            if (_callers.Pending.Find(wanted.Command) is { } pending)
-            {
-                _callers.Complete(pending, ReplyOf(pending.Request, result));
-            }
-        }
-
-        _isApplying = through < _lastHandedOver;
-        _applied = LogIndex.Max(_applied, _isApplying ? through : LogIndex.Max(through, _submitted));
-        _self.Raft.Applied(_applied, now);
-        Adopt(now);
-    }
-
-    private void Commit(in LogEntry entry)
-    {
-        _submitted = entry.Index;
-        NoteCommittedTerm(entry.Term);
-        DropRestoreBefore(entry.Term, entry.Index.Previous);
-        _bytesSinceSnapshot += entry.Payload.Length;
-        PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
-        if (proposed is not null && proposed.Term != entry.Term)
-        {
-            // Another entry was committed at this index, so the proposed one was certainly not applied and may be tried again.
-            _callers.Pending.MarkWaiting(proposed);
-            proposed = null;
-        }
-
-        if (entry.Kind != EntryKind.Command)
-        {
-            AnnounceCommit();
-        }
-
-        switch (entry.Kind)
-        {
-            case EntryKind.Command:
-                Commit(entry, _decoder.DecodeCommand(entry.Payload));
-                break;
-            case EntryKind.Configuration when proposed is not null:
-                _callers.Complete(proposed, new DoneReply());
-                break;
-            case EntryKind.Configuration:
-                NoteConfigurationOf(entry.Term);
-                break;
-            case EntryKind.Noop:
-                break;
-            default:
-                throw new InvariantException($"entry {entry.Index} has the unknown kind {entry.Kind}");
-        }
-    }
-
-    // Changes of the cluster itself are rare, and operators expect to see them on all servers.
-    private void AnnounceCommit()
-    {
-        foreach (ref readonly ConfiguredServer server in _self.Raft.Configuration.Servers)
-        {
-            _self.BuiltIn?.AnnounceCommit(server.Id);
-        }
-    }
-
-    private void Commit(in LogEntry entry, ClusterCommand command)
-    {
-        PendingRequest? pending = _callers.Pending.Find(command.Id);
-        if (pending is not null)
-        {
-            pending.IsCommitted = true;
-        }
-
-        if (command.Id.Origin != _self.Id)
-        {
-            // Its caller waits for the answer.
-            _self.BuiltIn?.AnnounceCommit(command.Id.Origin);
-        }
-
-        CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
-        if (effect == CommandEffect.ForStateMachine)
-        {
-            HandOver(forStateMachine, pending);
-            if (command is RestoreCommand step)
-            {
-                NoteStep(step, entry.Index);
-            }
-
-            return;
-        }
-
-        AnnounceCommit();
-        TellSettings(effect == CommandEffect.SettingsWritten);
-        if (pending is not null)
-        {
-            _callers.Complete(pending, effect switch
-            {
-                CommandEffect.RestoreRefused => RestoreGone,
-                CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index),
-                CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
-                _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
-            });
-        }
-    }
-
-    private void HandOver(in AppliedEntry entry, PendingRequest? pending)
-    {
-        _forStateMachine.Add(entry);
-        if (pending is not null)
-        {
-            _resultsWanted.Enqueue((entry.Index, entry.Command));
-        }
-
-        if (_forStateMachine.Count >= SubmittedMax)
-        {
-            SubmitToStateMachine();
-        }
-    }
-
-    // Reports new settings. Entries that were in the log at the start are applied again like all others, but they are not news.
-    private void TellSettings(bool isWritten)
-    {
-        if (isWritten && _state.ModifyIndex > _self.RecoveredThrough)
-        {
-            // As in Nomad, a body that contains only unknown names is not an error.
-            bool isEmpty = _state.Autopilot == new AutopilotConfig();
-            ReasonCode reason = isEmpty ? ReasonCode.EverySettingZero : ReasonCode.None;
-            string warning = isEmpty ? ": every setting is now zero or false; names that do not exist were ignored" : "";
-            _events.Raise(ServerEventKind.AutopilotConfigChanged, new(EventAction.ChangeSettings, EventPhase.Done, reason),
-                $"autopilot configuration written at index {_state.ModifyIndex}{warning}");
-        }
     }
 
     private void RaiseChanges(MonoTime now)

@@ -224,10 +224,10 @@ public sealed partial class ServerNode
     {
         GetRaftConfigurationRequest => _reports.DescribeConfiguration(),
         GetAutopilotHealthRequest => new AutopilotHealthReply(_autopilot.State),
-        GetAutopilotConfigRequest => _state.Autopilot is null
+        GetAutopilotConfigRequest => _applier.State.Autopilot is null
             ? new ErrorReply(ServerErrorKind.NotFound, NotInitialized)
-            : new AutopilotConfigReply(_state.Autopilot, _state.CreateIndex, _state.ModifyIndex),
-        GetRecordsRequest get => _state.Records.Read(get),
+            : new AutopilotConfigReply(_applier.State.Autopilot, _applier.State.CreateIndex, _applier.State.ModifyIndex),
+        GetRecordsRequest get => _applier.State.Records.Read(get),
         _ => throw new InvariantException($"{request.GetType().Name} cannot be answered locally"),
     };
 }

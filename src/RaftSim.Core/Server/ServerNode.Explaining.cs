@@ -33,7 +33,7 @@ public sealed partial class ServerNode
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
-        if (!_self.HasNonVoters && _state.Autopilot is { } settings)
+        if (!_self.HasNonVoters && _applier.State.Autopilot is { } settings)
         {
             const string NoEffect = "has no effect: the engine has no servers without a vote";
             problems.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);

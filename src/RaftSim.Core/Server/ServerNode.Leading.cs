@@ -59,7 +59,7 @@ public sealed partial class ServerNode
         }
 
         bool acted = BecomeReady(now);
-        if (_isReady && _state.Autopilot is not null && !_autopilot.IsRunning)
+        if (_isReady && _applier.State.Autopilot is not null && !_autopilot.IsRunning)
         {
             _autopilot.Start(now);
         }
@@ -83,7 +83,7 @@ public sealed partial class ServerNode
             AdvanceWaiting(now);
         }
 
-        if (_isReady && _state.Autopilot is null && !_isInitializing)
+        if (_isReady && _applier.State.Autopilot is null && !_isInitializing)
         {
             InitializeAutopilotCommand first =
                 new(_options.InitialAutopilot) { Id = _identities.NextCommand(_self.Id), Time = _self.WallTimeAt(now) };

@@ -15,111 +15,18 @@ namespace RaftSim.Server;
 // than one election timeout after this server has learned of the next leader.
 public sealed partial class ServerNode
 {
-    // The term of the newest committed entry, and that of the newest one from an earlier term.
-    private Term _committedTerm;
-    private Term _committedTermBefore;
-    private Term _settledTerm;
-
-    // The latest term in which this server knew a leader, and the time until which writes to earlier leaders wait for an answer.
-    private Term _ledTerm;
-    private MonoTime _overdueAt = MonoTime.Never;
-
-    private void NoteLeader(MonoTime now)
-    {
-        if (!_self.Raft.Leader.IsNone && _self.Raft.Term != _ledTerm)
-        {
-            _ledTerm = _self.Raft.Term;
-            _overdueAt = now + _options.ElectionTimeout;
-            ScheduleCheck(now);
-        }
-    }
-
-    private void NoteCommittedTerm(Term term)
-    {
-        if (term != _committedTerm)
-        {
-            (_committedTermBefore, _committedTerm) = (_committedTerm, term);
-        }
-    }
-
-    // A configuration of this term was committed. It may be the change that the leader of the term was asked for.
-    private void NoteConfigurationOf(Term term)
-    {
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
-        {
-            pending.MayBeDone |= pending.Request is RemoveServerRequest && pending.Term == term;
-        }
-    }
-
-    // A snapshot was installed. It may contain whatever an earlier leader was asked for.
-    private void NoteHidden(Term term)
-    {
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
-        {
-            pending.MayBeDone |= pending.Request.IsWrite;
-        }
-
-        NoteCommittedTerm(term);
-    }
-
     // Sends writes that were certainly not applied to the next leader. Returns true if this may have changed the state
     // of the Raft engine.
     private bool SettleLostWrites(MonoTime now)
     {
-        if (_committedTerm == _settledTerm)
+        if (!_lostWrites.TrySettle(_applier.Submitted))
         {
             return false;
-        }
-
-        _settledTerm = _committedTerm;
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
-        {
-            if (pending.Term >= _committedTerm || pending.IsCommitted)
-            {
-                continue;
-            }
-
-            if (pending.Request.IsRepeatable)
-            {
-                _callers.Pending.MarkRepeated(pending);
-            }
-            else if (!pending.MayBeDone && pending.Request is not TransferLeadershipRequest && !MayBeProposedAgain(pending))
-            {
-                _callers.Pending.MarkWaiting(pending);
-            }
-        }
-
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
-        {
-            // An entry of a later term was committed before this index, so the proposed entry is gone, whether or not
-            // another one has replaced it.
-            if (pending.Term < _committedTerm && pending.Index > _submitted)
-            {
-                _callers.Pending.MarkWaiting(pending);
-            }
         }
 
         bool hasWaiting = _callers.Pending.WaitingCount > 0;
         AdvanceWaiting(now);
         ScheduleCheck(now);
         return hasWaiting;
-    }
-
-    // Earlier builds break the first rule above. If such a server leads again after another leader has replaced the
-    // entry, it proposes the forwarded command again. So the answer is left to that server. If it runs this build, it
-    // answers that nothing was done.
-    private bool MayBeProposedAgain(PendingRequest pending) =>
-        _self.Raft.Leader == pending.SentTo && (_committedTermBefore > pending.Term || _committedTerm < _self.Raft.Term);
-
-    // Whether another server has led for an election timeout, and the outcome of a write is still not known.
-    private bool IsOverdue(PendingRequest pending, MonoTime now)
-    {
-        bool isLost = pending.Stage switch
-        {
-            PendingStage.Forwarded => !pending.Request.IsRepeatable && !pending.IsCommitted,
-            PendingStage.Proposed => pending.ForwardedBy is null && pending.Index > _submitted && !pending.Request.IsRepeatable,
-            _ => false,
-        };
-        return isLost && pending.Term < _ledTerm && now >= _overdueAt;
     }
 }

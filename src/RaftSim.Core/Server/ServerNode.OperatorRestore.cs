@@ -1,4 +1,3 @@
-using System.Text;
 using RaftSim.Raft;
 using RaftSim.Wire;
 
@@ -17,11 +16,6 @@ namespace RaftSim.Server;
 // 4. A server of an older version would stop at such a command. So no restore begins while the cluster has one.
 public sealed partial class ServerNode
 {
-    // The verdict of this server's own state machine on a restore, after all its parts are written. A caller on another
-    // server may hear the verdict of that server's state machine first, and then ask for the commit too early.
-    private (LogIndex Restore, LogIndex Index) _verifying;
-    private LogIndex _verifiedRestore;
-    private string? _restoreProblem;
     private LogIndex _lastRestoreStep;
     private MonoTime _abandonRestoreAt = MonoTime.Never;
 
@@ -32,22 +26,12 @@ public sealed partial class ServerNode
             return;
         }
 
-        if (request.Step.Verb == RestoreVerb.Commit && request.Step.Restore != _verifiedRestore)
+        if (request.Step.Verb == RestoreVerb.Commit
+            && !_applier.Restores.IsVerified(request.Step.Restore, out ErrorReply? refusal))
         {
-            if (!IsOpen(request.Step.Restore))
+            if (refusal is not null)
             {
-                _callers.Complete(pending, RestoreGone);
-            }
-            else if (_restoreProblem is { } problem)
-            {
-                _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
-            }
-            else if (_verifying.Restore != request.Step.Restore)
-            {
-                // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
-                _callers.Complete(pending, _replicated.Restoring!.Term < _self.Raft.Term
-                    ? RestoreGone
-                    : new ErrorReply(ServerErrorKind.Refused, $"restore {request.Step.Restore} was not verified"));
+                _callers.Complete(pending, refusal);
             }
 
             return;
@@ -57,74 +41,16 @@ public sealed partial class ServerNode
             new RestoreCommand(request.Step, request.Payload) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);
     }
 
-    private void NoteStep(RestoreCommand command, LogIndex index)
-    {
-        if (command.Step.Verb == RestoreVerb.Verify)
-        {
-            _verifying = (command.Step.Restore, index);
-            _restoreProblem = null;
-        }
-        else if (command.Step.Verb == RestoreVerb.Commit)
-        {
-            TellRestored(index);
-            TellSettings(_state.ModifyIndex == index);
-        }
-    }
-
-    private void NoteVerified(IReadOnlyList<ApplyResult> results)
-    {
-        foreach (ApplyResult result in results)
-        {
-            if (result.Index == _verifying.Index)
-            {
-                bool isRefused = result.Outcome == ApplyOutcome.RestoreRefused;
-                _verifiedRestore = isRefused ? _verifiedRestore : _verifying.Restore;
-                _restoreProblem = isRefused ? Encoding.UTF8.GetString(result.Result.Span) : null;
-            }
-        }
-
-        _verifying = default;
-    }
-
-    private ErrorReply RestoreGone => new(ServerErrorKind.Refused, _replicated.Restoring?.Problem
-        ?? "the restore was dropped, because leadership changed, another restore began or it paused for too long");
-
-    // The state machine has kept the parts written so far, so it must drop them, too.
-    private void DropRestoreBefore(Term term, LogIndex index)
-    {
-        if (_replicated.TryDropRestoreBefore(term))
-        {
-            _forStateMachine.Add(new AppliedEntry(index, term, default, default, default) { Restore = new(RestoreVerb.Abandon) });
-            TellDropped("another term has begun");
-        }
-    }
-
-    private void TellDropped(string reason) => _events.Raise(
-        ServerEventKind.Snapshot,
-        new(EventAction.RestoreState, EventPhase.Dropped),
-        $"an unfinished restore was dropped: {reason}");
-
-    private void TellRestored(LogIndex index)
-    {
-        // A snapshot is due, because the log now contains the whole state once more, and so does the memory.
-        _isSnapshotWanted = true;
-        if (index > _self.RecoveredThrough)
-        {
-            _events.Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),
-                $"the replicated state was replaced by a saved one at index {index}");
-        }
-    }
-
     // Drops an idle restore, on the leader. A caller that has gone away must not prevent the compaction of the log.
     private bool AbandonIdleRestore(MonoTime now)
     {
-        if (_replicated.Restoring is not { } restore)
+        if (_applier.Restores.Current is not { } restore)
         {
             _abandonRestoreAt = MonoTime.Never;
             return false;
         }
 
-        if (_lastRestoreStep != restore.LastStep || _abandonRestoreAt == MonoTime.Never || _verifying.Index > LogIndex.Zero)
+        if (_lastRestoreStep != restore.LastStep || _abandonRestoreAt == MonoTime.Never || _applier.Restores.IsVerifying)
         {
             _lastRestoreStep = restore.LastStep;
             _abandonRestoreAt = now + _operatorPatience;
@@ -136,7 +62,7 @@ public sealed partial class ServerNode
         }
 
         _abandonRestoreAt = now + _operatorPatience;
-        TellDropped("it paused for too long");
+        _applier.Restores.ReportDropped("it paused for too long");
         RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Name), default)
         {
             Id = _identities.NextCommand(_self.Id),

@@ -45,7 +45,7 @@ public sealed partial class ServerNode
     // that already.
     private void BeginCopy(PendingRequest pending)
     {
-        if (_submitted == LogIndex.Zero)
+        if (_applier.Submitted == LogIndex.Zero)
         {
             _callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has no state to save yet"));
             return;
@@ -56,15 +56,15 @@ public sealed partial class ServerNode
             Drop(_copies[0]);
         }
 
-        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_submitted);
+        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_applier.Submitted);
         StateCopy copy = new(
             _identities.NewCopyName(),
             _identities.NextNumber(),
             handle.Last,
-            _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration));
+            _applier.CapturePrefix(handle));
         _copies.Add(copy);
         Await(copy, pending);
-        _apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.CaptureCopy, _submitted));
+        _apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.CaptureCopy, _applier.Submitted));
     }
 
     private void Await(StateCopy copy, PendingRequest pending)

@@ -89,7 +89,7 @@ public sealed partial class ServerNode
         ulong number = _identities.NextNumber();
         _callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         _queries.Add(number, pending);
-        pending.Index = _submitted;
+        pending.Index = _applier.Submitted;
         _apply.Query(number, question);
     }
 

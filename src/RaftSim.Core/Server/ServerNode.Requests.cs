@@ -187,7 +187,7 @@ public sealed partial class ServerNode
         }
 
         MonoTime due = now + (_callers.Pending.WaitingCount > 0 ? _waitingCheck : _answerCheck);
-        due = _overdueAt > now ? MonoTime.Min(due, _overdueAt) : due;
+        due = _lostWrites.OverdueAt > now ? MonoTime.Min(due, _lostWrites.OverdueAt) : due;
 
         // A check that is already due stays due. Otherwise a server that always has inputs would never check.
         _checkRequestsAt = MonoTime.Min(_checkRequestsAt, due);
@@ -198,7 +198,7 @@ public sealed partial class ServerNode
         foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Forwarded))
         {
             // A repeatable request may be sent again. Any other write can only wait for its answer.
-            if (IsLate(pending, now) || IsOverdue(pending, now))
+            if (IsLate(pending, now) || _lostWrites.IsOverdue(pending, _applier.Submitted, now))
             {
                 _callers.Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
             }
@@ -212,7 +212,7 @@ public sealed partial class ServerNode
         {
             foreach (PendingRequest pending in _callers.Pending.Of(stage))
             {
-                if (IsLate(pending, now) || IsOverdue(pending, now))
+                if (IsLate(pending, now) || _lostWrites.IsOverdue(pending, _applier.Submitted, now))
                 {
                     _callers.Complete(
                         pending, stage == PendingStage.Querying ? NoAnswer("state machine") : OutcomeOf(pending, now));
@@ -230,11 +230,9 @@ public sealed partial class ServerNode
     // A state machine may need long to check a large state that is to be restored. The result comes, unless the restore ends or
     // the leader is lost.
     private bool IsStateChecked(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
-        && (pending.IsCommitted || (restore.Step.Verb == RestoreVerb.Commit && IsOpen(restore.Step.Restore)
+        && (pending.IsCommitted || (restore.Step.Verb == RestoreVerb.Commit && _applier.Restores.IsOpen(restore.Step.Restore)
             && _self.HasConsensus && _self.Raft is { Leader.IsNone: false } raft
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
-
-    private bool IsOpen(LogIndex restore) => _replicated.Restoring?.Name == restore;
 
     private void AdvanceWaiting(MonoTime now)
     {

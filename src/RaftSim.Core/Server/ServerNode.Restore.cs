@@ -7,7 +7,6 @@ namespace RaftSim.Server;
 public sealed partial class ServerNode
 {
     private SnapshotRestore? _restore;
-    private SnapshotHandle? _adopting;
 
     // The number of the restore that the apply stage is about to commit; 0 for none.
     private ulong _committing;
@@ -99,8 +98,7 @@ public sealed partial class ServerNode
             // one of its own state.
             _restore = null;
             _apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.AbandonRestore));
-            _adopting = restore.Handle;
-            Adopt(now);
+            _applier.Adopt(restore.Handle, now);
             return;
         }
 
@@ -118,21 +116,7 @@ public sealed partial class ServerNode
     {
         LogIndex last = restore.Snapshot.Last.Index;
         _restore = null;
-        _state.Restore(restore.Manifest!);
-        _submitted = _lastHandedOver = last;
-        DropRestoreBefore(new Term(ulong.MaxValue), last);
-        _isApplying = true;
-        _bytesSinceSnapshot = 0;
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
-        {
-            if (pending.Index <= last)
-            {
-                // It is no longer possible to find out which entry was committed at this index.
-                _callers.Complete(pending, Callers.OutcomeUnknown);
-            }
-        }
-
-        NoteHidden(restore.Snapshot.Last.Term);
+        _applier.Install(restore.Manifest!, restore.Snapshot.Last);
         _self.Raft.SnapshotInstalled(restore.Handle, now);
         _events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Done),
             $"snapshot of index {last} fetched from the leader: {restore.Length} bytes");
@@ -143,24 +127,14 @@ public sealed partial class ServerNode
         _committing = 0;
         if (_self.HasConsensus)
         {
-            TakeApplied(_committingThrough, [], now);
+            _applier.HandleApplied(_committingThrough, [], now);
             return;
         }
 
         SnapshotRestore restore = _restore!;
         _restore = null;
-        _state.Restore(restore.Manifest!);
-        _submitted = _applied = _lastHandedOver = _committingThrough;
+        _applier.Recover(restore.Manifest!, _committingThrough);
         _snapshots.DropOld();
         Start(restore.Handle, now);
-    }
-
-    private void Adopt(MonoTime now)
-    {
-        if (_adopting is { } handle && _applied >= handle.Last.Index)
-        {
-            _adopting = null;
-            _self.Raft.SnapshotTaken(handle, now);
-        }
     }
 }

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace RaftSim.Server;
 
 // Proposes the commands of client sessions. They carry the cluster time and may be repeated, and repeated ones are answered
@@ -37,11 +35,11 @@ public sealed partial class ServerNode
         {
             // The server has just become the leader. The time without a leader does not count. The first command may
             // come in the very step in which this server was elected.
-            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (_self.Raft.Term, _state.ClusterTime, now);
+            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (_self.Raft.Term, _applier.State.ClusterTime, now);
         }
 
         Duration time = _clusterTime + (now - _clusterTimeAt);
-        _clusterTime = _state.ClusterTime > time ? _state.ClusterTime : time;
+        _clusterTime = _applier.State.ClusterTime > time ? _applier.State.ClusterTime : time;
         _clusterTimeAt = now;
         return _clusterTime;
     }
@@ -60,32 +58,6 @@ public sealed partial class ServerNode
                 + $"must be 1 to {command.Number}, and less than {Limits.SessionWindow} behind"),
         _ => null,
     };
-
-    private static ServerReply ReplyOf(ServerRequest request, in ApplyResult result) => (result.Outcome, request) switch
-    {
-        (ApplyOutcome.Applied, OpenSessionRequest) => new SessionReply(result.Index),
-        (ApplyOutcome.Applied, KeepSessionRequest) or (not ApplyOutcome.Repeated, CloseSessionRequest) => new DoneReply(),
-        (ApplyOutcome.Applied, _) => new CommandReply(result.Index, result.Result),
-        (ApplyOutcome.Repeated, _) => new CommandReply(result.RepeatOf, result.Result),
-        (ApplyOutcome.RestoreRefused, _) => new ErrorReply(
-            ServerErrorKind.Refused, Encoding.UTF8.GetString(result.Result.Span)),
-        (ApplyOutcome.TooManySessions, _) => new ErrorReply(
-            ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are open already"),
-        (_, KeepSessionRequest keep) => Gone(ReasonCode.SessionNotOpen,
-            $"session {keep.Session} is not open: it expired, was closed, or never was"),
-        (ApplyOutcome.SessionNotOpen, ProposeRequest { Session: { } command }) => Gone(
-            ReasonCode.SessionNotOpen,
-            $"session {command.Session} is not open: it expired, was closed, or never was; a command sent in it before may "
-                + "have been applied"),
-        (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => Gone(
-            ReasonCode.NumberForgotten,
-            $"session {command.Session} has forgotten number {command.Number}: it was answered or given up, or the answers "
-                + "became too long to remember"),
-        _ => throw new InvariantException($"{request.GetType().Name} cannot end as {result.Outcome}"),
-    };
-
-    private static ErrorReply Gone(ReasonCode reason, string text) =>
-        new(ServerErrorKind.SessionGone, text) { Reason = reason };
 
     // Repeats commands that this server has proposed for its own callers in earlier terms: it cannot finish them, but
     // the next leader can. Commands that it proposed in the very step in which it was elected are still under way.

@@ -11,27 +11,31 @@ public sealed partial class ServerNode
 
     private SnapshotTaking? _taking;
     private bool _takesNone;
-    private bool _isSnapshotWanted;
+    private bool _isDamaged;
+    private int _restoresSaved;
     private MonoTime _snapshotNotBefore;
-    private long _bytesSinceSnapshot;
+
+    // After an operator's restore, the log contains the whole state once more, and so does the memory.
+    private bool IsSnapshotWanted => _isDamaged || _applier.Restores.Completed != _restoresSaved;
 
     private void TakeSnapshotIfDue(MonoTime now)
     {
         LogIndex last = _self.Raft.SnapshotEnd.Index;
         if (_self.IsFailed || _takesNone || _taking is not null || _fetch is not null || _restore is not null
-            || _adopting is not null
-            || _replicated.IsRestoring || _submitted <= last || now < _snapshotNotBefore)
+            || _applier.IsAdopting
+            || _applier.Restores.Current is not null || _applier.Submitted <= last || now < _snapshotNotBefore)
         {
             return;
         }
 
-        ulong entries = _submitted - last;
-        bool isDue = _isSnapshotWanted || entries >= _options.SnapshotEntries || _bytesSinceSnapshot >= _options.SnapshotBytes;
+        ulong entries = _applier.Submitted - last;
+        bool isDue = IsSnapshotWanted || entries >= _options.SnapshotEntries
+            || _applier.BytesSinceSnapshot >= _options.SnapshotBytes;
 
         // While another server fetches the current snapshot, it is kept, within bounds: a slow server would otherwise
         // never get a complete one. A damaged snapshot is of no use, so it is replaced.
-        bool isHeld = !_isSnapshotWanted && now < _servedUntil && entries / 4 < _options.SnapshotEntries
-            && _bytesSinceSnapshot / 4 < _options.SnapshotBytes;
+        bool isHeld = !IsSnapshotWanted && now < _servedUntil && entries / 4 < _options.SnapshotEntries
+            && _applier.BytesSinceSnapshot / 4 < _options.SnapshotBytes;
         if (isDue && !isHeld)
         {
             BeginTaking();
@@ -42,15 +46,15 @@ public sealed partial class ServerNode
     {
         // The state machine is captured after everything that was passed to it so far. The built-in state includes all
         // of that already.
-        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_submitted);
+        SnapshotHandle handle = _self.Raft.DescribeSnapshot(_applier.Submitted);
         SnapshotId id = _identities.NewSnapshotId();
         _taking = new SnapshotTaking(
             _identities.NextNumber(),
             handle,
             new StoredSnapshot(id, _self.Cluster, handle.Last, _options.SnapshotChunkBytes),
-            _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration));
-        _bytesSinceSnapshot = 0;
-        _apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, _submitted));
+            _applier.CapturePrefix(handle));
+        _applier.NoteSnapshotBegun();
+        _apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, _applier.Submitted));
     }
 
     private void TakeSnapshotStep(ulong number, SnapshotOpResult result, MonoTime now)
@@ -140,7 +144,7 @@ public sealed partial class ServerNode
                 case SnapshotStoreEventKind.Damaged when _restore is null || happened.Tag != _restore.Tag:
                     // The state itself is intact, so another snapshot repairs the damage as soon as there is a further entry.
                     SendChunk(happened.Tag, default);
-                    _isSnapshotWanted = true;
+                    _isDamaged = true;
                     _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
                         $"{happened.Text}; another snapshot will take its place");
                     break;
@@ -157,11 +161,10 @@ public sealed partial class ServerNode
     {
         _apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Release));
         _taking = null;
-        _isSnapshotWanted = false;
+        (_isDamaged, _restoresSaved) = (false, _applier.Restores.Completed);
 
         // The state is read beside the commands, so the report that they are applied may come later.
-        _adopting = taking.Handle with { Length = taking.Length };
-        Adopt(now);
+        _applier.Adopt(taking.Handle with { Length = taking.Length }, now);
         _events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
             $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
     }

@@ -86,7 +86,7 @@ public sealed partial class ServerNode
 
     // The first records are the first token. It must not come from a cluster that an operator mistakes for the old one.
     private ErrorReply? ObjectionOfFormerCluster(ServerRequest request, MonoTime now) =>
-        request is WriteRecordsRequest && _state.Records.Index == LogIndex.Zero
+        request is WriteRecordsRequest && _applier.State.Records.Index == LogIndex.Zero
         && _claim is { } claim && now - claim.At <= _options.FailureTimeout
             ? new ErrorReply(ServerErrorKind.Refused, claim.Text) { Reason = ReasonCode.OtherCluster }
             : null;

@@ -16,6 +16,8 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
+    private readonly LostWrites _lostWrites;
+    private readonly Applier _applier;
     private readonly Departure _departure;
     private readonly Callers _callers;
     private readonly Shutdown _shutdown;
@@ -29,8 +31,6 @@ public sealed partial class ServerNode
     private readonly Prng _prng;
     private readonly Identities _identities;
     private readonly SnapshotStore _snapshots;
-    private readonly ReplicatedState _replicated = new();
-    private readonly ClusterState _state;
     private readonly AutopilotDriver _autopilot;
     private readonly IConsensusEngine? _engine;
 
@@ -80,7 +80,6 @@ public sealed partial class ServerNode
         _self = new ThisServer(options, engine);
         _events = new Reporter(_self, events);
         _identities = new Identities(prng.Derive(IdentityStream));
-        _state = _replicated.Cluster;
         _announceAt = now;
         _answerStrayAt = now;
         _members = new MemberDirectory(_self, _events, _identities.FirstRound);
@@ -93,6 +92,8 @@ public sealed partial class ServerNode
         _shutdown = new Shutdown(_self, _events, _callers, _departure);
         _log = new DurableLog(_self, _events, _shutdown, _identities, disk);
         _reports = new StatusReports(_self, _members, _outbox, _log);
+        _lostWrites = new LostWrites(_self, _callers.Pending);
+        _applier = new Applier(_self, _events, _callers, _lostWrites, apply);
         _snapshots = new SnapshotStore(disk);
         _log.Open();
     }
@@ -118,7 +119,7 @@ public sealed partial class ServerNode
     public IConsensus? Consensus => _self.HasConsensus ? _self.Raft : null;
 
     /// <summary>The replicated state, for reading only.</summary>
-    public ClusterState State => _state;
+    public ClusterState State => _applier.State;
 
     /// <summary>On the leader: the autopilot's latest state; <see langword="null"/> elsewhere and before the first one.</summary>
     public AutopilotState? AutopilotState => _autopilot.State;
@@ -223,7 +224,7 @@ public sealed partial class ServerNode
                 TakeCompletion(input.Completion, now);
                 break;
             case ServerInputKind.Applied:
-                TakeApplied(new LogIndex(input.Number), (IReadOnlyList<ApplyResult>)input.Body!, now);
+                _applier.HandleApplied(new LogIndex(input.Number), (IReadOnlyList<ApplyResult>)input.Body!, now);
                 break;
             case ServerInputKind.Requested:
                 TakeRequest(input.Number, (ServerRequest)input.Body!, now);

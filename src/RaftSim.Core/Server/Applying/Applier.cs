@@ -1,0 +1,289 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Wire;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Applies committed entries: those for the cluster itself at once, the others through the apply stage. It answers the callers
+/// of these entries, and reports to the consensus how far the state has come.
+/// </summary>
+internal sealed class Applier
+{
+    // After a restart, the whole log has to be applied, so it is submitted in parts.
+    private const int SubmittedMax = 1_000;
+
+    private readonly ThisServer _self;
+    private readonly Reporter _events;
+    private readonly Callers _callers;
+    private readonly LostWrites _lostWrites;
+    private readonly IApplyStage _apply;
+    private readonly ReplicatedState _replicated = new();
+    private readonly WireDecoder _decoder = new();
+
+    private readonly Queue<(LogIndex Index, CommandId Command)> _resultsWanted = new();
+
+    private readonly List<AppliedEntry> _forStateMachine = [];
+    private bool _isApplying;
+    private LogIndex _lastHandedOver;
+    private LogIndex _applied;
+    private SnapshotHandle? _adopting;
+
+    public Applier(ThisServer self, Reporter events, Callers callers, LostWrites lostWrites, IApplyStage apply)
+    {
+        _self = self;
+        _events = events;
+        _callers = callers;
+        _lostWrites = lostWrites;
+        _apply = apply;
+        Restores = new RestoreProgress(self, events, _replicated);
+    }
+
+    /// <summary>The cluster's own state, which includes every entry up to <see cref="Submitted"/>.</summary>
+    public ClusterState State => _replicated.Cluster;
+
+    public RestoreProgress Restores { get; }
+
+    /// <summary>The last committed entry that was handled. The state machine may not have applied it yet.</summary>
+    public LogIndex Submitted { get; private set; }
+
+    /// <summary>The bytes of the entries since the last snapshot was begun or installed.</summary>
+    public long BytesSinceSnapshot { get; private set; }
+
+    /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
+    public bool IsAdopting => _adopting is not null;
+
+    /// <summary>Handles committed entries, in log order. <see cref="Flush"/> must follow.</summary>
+    public void Commit(ReadOnlySpan<LogEntry> entries)
+    {
+        foreach (ref readonly LogEntry entry in entries)
+        {
+            Commit(entry);
+        }
+    }
+
+    /// <summary>Passes the committed entries to the state machine. If it has nothing to do, they count as applied.</summary>
+    public void Flush(MonoTime now)
+    {
+        if (_forStateMachine.Count > 0)
+        {
+            SubmitToStateMachine();
+        }
+        else if (Submitted > _applied && !_isApplying)
+        {
+            _applied = Submitted;
+            _self.Raft.Applied(_applied, now);
+            AdoptIfApplied(now);
+        }
+    }
+
+    /// <summary>Handles the results of the state machine.</summary>
+    public void HandleApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
+    {
+        Restores.NoteApplied(through, results);
+        int next = 0;
+        while (_resultsWanted.TryPeek(out (LogIndex Index, CommandId Command) wanted) && wanted.Index <= through)
+        {
+            _resultsWanted.Dequeue();
+            while (next < results.Count && results[next].Index < wanted.Index)
+            {
+                next++;
+            }
+
+            ApplyResult result = next < results.Count && results[next].Index == wanted.Index
+                ? results[next]
+                : throw new InvariantException($"the apply stage has no result for index {wanted.Index}");
+            if (_callers.Pending.Find(wanted.Command) is { } pending)
+            {
+                _callers.Complete(pending, CommandReplies.Of(pending.Request, result));
+            }
+        }
+
+        _isApplying = through < _lastHandedOver;
+        _applied = LogIndex.Max(_applied, _isApplying ? through : LogIndex.Max(through, Submitted));
+        _self.Raft.Applied(_applied, now);
+        AdoptIfApplied(now);
+    }
+
+    /// <summary>Returns the cluster's own part of a snapshot that ends at <see cref="Submitted"/>.</summary>
+    public byte[] CapturePrefix(SnapshotHandle handle) =>
+        _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration);
+
+    public void NoteSnapshotBegun() => BytesSinceSnapshot = 0;
+
+    /// <summary>Reports a durable snapshot to the consensus, as soon as the state machine has reached its index.</summary>
+    public void Adopt(SnapshotHandle snapshot, MonoTime now)
+    {
+        _adopting = snapshot;
+        AdoptIfApplied(now);
+    }
+
+    /// <summary>At the start: continues from a snapshot that the state machine has restored.</summary>
+    public void Recover(SnapshotManifest manifest, LogIndex last)
+    {
+        State.Restore(manifest);
+        Submitted = _applied = _lastHandedOver = last;
+    }
+
+    /// <summary>Continues from a fetched snapshot, which the state machine restores before any later entry.</summary>
+    public void Install(SnapshotManifest manifest, LogPosition last)
+    {
+        State.Restore(manifest);
+        Submitted = _lastHandedOver = last.Index;
+        DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
+        _isApplying = true;
+        BytesSinceSnapshot = 0;
+        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
+        {
+            if (pending.Index <= last.Index)
+            {
+                // It is no longer possible to find out which entry was committed at this index.
+                _callers.Complete(pending, Callers.OutcomeUnknown);
+            }
+        }
+
+        _lostWrites.NoteHidden(last.Term);
+    }
+
+    private void Commit(in LogEntry entry)
+    {
+        Submitted = entry.Index;
+        _lostWrites.NoteCommittedTerm(entry.Term);
+        DropRestoreBefore(entry.Term, entry.Index.Previous);
+        BytesSinceSnapshot += entry.Payload.Length;
+        PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
+        if (proposed is not null && proposed.Term != entry.Term)
+        {
+            // Another entry was committed at this index, so the proposed one was certainly not applied and may be tried again.
+            _callers.Pending.MarkWaiting(proposed);
+            proposed = null;
+        }
+
+        if (entry.Kind != EntryKind.Command)
+        {
+            AnnounceCommit();
+        }
+
+        switch (entry.Kind)
+        {
+            case EntryKind.Command:
+                Commit(entry, _decoder.DecodeCommand(entry.Payload));
+                break;
+            case EntryKind.Configuration when proposed is not null:
+                _callers.Complete(proposed, new DoneReply());
+                break;
+            case EntryKind.Configuration:
+                _lostWrites.NoteConfigurationOf(entry.Term);
+                break;
+            case EntryKind.Noop:
+                break;
+            default:
+                throw new InvariantException($"entry {entry.Index} has the unknown kind {entry.Kind}");
+        }
+    }
+
+    private void Commit(in LogEntry entry, ClusterCommand command)
+    {
+        PendingRequest? pending = _callers.Pending.Find(command.Id);
+        if (pending is not null)
+        {
+            pending.IsCommitted = true;
+        }
+
+        if (command.Id.Origin != _self.Id)
+        {
+            // Its caller waits for the answer.
+            _self.BuiltIn?.AnnounceCommit(command.Id.Origin);
+        }
+
+        CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
+        if (effect == CommandEffect.ForStateMachine)
+        {
+            HandOver(forStateMachine, pending);
+            if (command is RestoreCommand step)
+            {
+                Restores.NoteStep(step, entry.Index);
+                ReportSettings(step.Step.Verb == RestoreVerb.Commit && State.ModifyIndex == entry.Index);
+            }
+
+            return;
+        }
+
+        AnnounceCommit();
+        ReportSettings(effect == CommandEffect.SettingsWritten);
+        if (pending is not null)
+        {
+            _callers.Complete(pending, effect switch
+            {
+                CommandEffect.RestoreRefused => Restores.Gone,
+                CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index),
+                CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
+                _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
+            });
+        }
+    }
+
+    private void HandOver(in AppliedEntry entry, PendingRequest? pending)
+    {
+        _forStateMachine.Add(entry);
+        if (pending is not null)
+        {
+            _resultsWanted.Enqueue((entry.Index, entry.Command));
+        }
+
+        if (_forStateMachine.Count >= SubmittedMax)
+        {
+            SubmitToStateMachine();
+        }
+    }
+
+    private void SubmitToStateMachine()
+    {
+        _isApplying = true;
+        _lastHandedOver = Submitted;
+        _apply.Submit(_forStateMachine.ToArray(), Submitted);
+        _forStateMachine.Clear();
+    }
+
+    // Changes of the cluster itself are rare, and operators expect to see them on all servers.
+    private void AnnounceCommit()
+    {
+        foreach (ref readonly ConfiguredServer server in _self.Raft.Configuration.Servers)
+        {
+            _self.BuiltIn?.AnnounceCommit(server.Id);
+        }
+    }
+
+    // The state machine has kept the parts written so far, so it must drop them, too.
+    private void DropRestoreBefore(Term term, LogIndex index)
+    {
+        if (_replicated.TryDropRestoreBefore(term))
+        {
+            _forStateMachine.Add(new AppliedEntry(index, term, default, default, default) { Restore = new(RestoreVerb.Abandon) });
+            Restores.ReportDropped("another term has begun");
+        }
+    }
+
+    // Reports new settings. Entries that were in the log at the start are applied again like all others, but they are not news.
+    private void ReportSettings(bool isWritten)
+    {
+        if (isWritten && State.ModifyIndex > _self.RecoveredThrough)
+        {
+            // As in Nomad, a body that contains only unknown names is not an error.
+            bool isEmpty = State.Autopilot == new AutopilotConfig();
+            ReasonCode reason = isEmpty ? ReasonCode.EverySettingZero : ReasonCode.None;
+            string warning = isEmpty ? ": every setting is now zero or false; names that do not exist were ignored" : "";
+            _events.Raise(ServerEventKind.AutopilotConfigChanged, new(EventAction.ChangeSettings, EventPhase.Done, reason),
+                $"autopilot configuration written at index {State.ModifyIndex}{warning}");
+        }
+    }
+
+    private void AdoptIfApplied(MonoTime now)
+    {
+        if (_adopting is { } handle && _applied >= handle.Last.Index)
+        {
+            _adopting = null;
+            _self.Raft.SnapshotTaken(handle, now);
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using System.Text;
+
+namespace RaftSim.Server;
+
+/// <summary>Turns the results of the apply stage into answers for callers.</summary>
+internal static class CommandReplies
+{
+    /// <summary>Returns the answer to a request whose entry has been applied.</summary>
+    public static ServerReply Of(ServerRequest request, in ApplyResult result) => (result.Outcome, request) switch
+    {
+        (ApplyOutcome.Applied, OpenSessionRequest) => new SessionReply(result.Index),
+        (ApplyOutcome.Applied, KeepSessionRequest) or (not ApplyOutcome.Repeated, CloseSessionRequest) => new DoneReply(),
+        (ApplyOutcome.Applied, _) => new CommandReply(result.Index, result.Result),
+        (ApplyOutcome.Repeated, _) => new CommandReply(result.RepeatOf, result.Result),
+        (ApplyOutcome.RestoreRefused, _) => new ErrorReply(
+            ServerErrorKind.Refused, Encoding.UTF8.GetString(result.Result.Span)),
+        (ApplyOutcome.TooManySessions, _) => new ErrorReply(
+            ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are open already"),
+        (_, KeepSessionRequest keep) => Gone(ReasonCode.SessionNotOpen,
+            $"session {keep.Session} is not open: it expired, was closed, or never was"),
+        (ApplyOutcome.SessionNotOpen, ProposeRequest { Session: { } command }) => Gone(
+            ReasonCode.SessionNotOpen,
+            $"session {command.Session} is not open: it expired, was closed, or never was; a command sent in it before may "
+                + "have been applied"),
+        (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => Gone(
+            ReasonCode.NumberForgotten,
+            $"session {command.Session} has forgotten number {command.Number}: it was answered or given up, or the answers "
+                + "became too long to remember"),
+        _ => throw new InvariantException($"{request.GetType().Name} cannot end as {result.Outcome}"),
+    };
+
+    private static ErrorReply Gone(ReasonCode reason, string text) =>
+        new(ServerErrorKind.SessionGone, text) { Reason = reason };
+}
