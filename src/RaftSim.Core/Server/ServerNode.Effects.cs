@@ -29,7 +29,7 @@ public sealed partial class ServerNode
             while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
             {
                 CarryOut(ready);
-                FollowUp(now);
+                FollowUp(ready.Install, now);
             }
 
             if (!_told.IsTrueOf(_self.Raft))
@@ -41,12 +41,7 @@ public sealed partial class ServerNode
         }
         while (!_self.IsFailed && (Lead(now) || isSettling));
 
-        if (_copies.Count > 0)
-        {
-            ExpireCopies(now);
-        }
-
-        TakeSnapshotIfDue(now);
+        _snapshots.DoWhatIsDue(now);
         _log.Flush();
         HandleLogEvents(now);
     }
@@ -64,11 +59,6 @@ public sealed partial class ServerNode
             _applier.Commit(slice.Span);
         }
 
-        if (ready.Install is { } offer)
-        {
-            _offered = offer;
-        }
-
         // Reads come after the committed entries, because a read must find those applied.
         foreach (ref readonly ReadReady read in ready.Reads)
         {
@@ -77,10 +67,14 @@ public sealed partial class ServerNode
     }
 
     // Does what must wait until the engine's output has been read.
-    private void FollowUp(MonoTime now)
+    private void FollowUp(SnapshotOffer? offer, MonoTime now)
     {
         _outbox.ReportUnreachable(now);
-        TakeOffer(now);
+        if (offer is not null)
+        {
+            _snapshots.HandleOffer(offer.Value, now);
+        }
+
         _applier.Flush(now);
         AnswerReads();
     }

@@ -78,10 +78,10 @@ public sealed partial class ServerNode
                 TakeForwardedReply((ForwardedReply)envelope.Message.Body!, now);
                 break;
             case ServerMessageKind.SnapshotRequest:
-                ServeSnapshot(envelope, (SnapshotRequest)envelope.Message.Body!, now);
+                _snapshots.Sender.Serve(envelope, (SnapshotRequest)envelope.Message.Body!, now);
                 break;
             case ServerMessageKind.SnapshotChunk:
-                TakeChunk(envelope, (SnapshotChunk)envelope.Message.Body!, now);
+                _snapshots.Fetcher.HandleChunk(envelope, (SnapshotChunk)envelope.Message.Body!, now);
                 break;
             default:
                 _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.UnknownMessage,

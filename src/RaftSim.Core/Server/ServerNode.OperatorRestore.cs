@@ -53,7 +53,7 @@ public sealed partial class ServerNode
         if (_lastRestoreStep != restore.LastStep || _abandonRestoreAt == MonoTime.Never || _applier.Restores.IsVerifying)
         {
             _lastRestoreStep = restore.LastStep;
-            _abandonRestoreAt = now + _operatorPatience;
+            _abandonRestoreAt = now + StateCopies.OperatorPatience;
         }
 
         if (now < _abandonRestoreAt)
@@ -61,7 +61,7 @@ public sealed partial class ServerNode
             return false;
         }
 
-        _abandonRestoreAt = now + _operatorPatience;
+        _abandonRestoreAt = now + StateCopies.OperatorPatience;
         _applier.Restores.ReportDropped("it paused for too long");
         RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Name), default)
         {

@@ -67,7 +67,7 @@ public sealed partial class ServerNode
         }
         else if (pending.Request is SaveSnapshotRequest save)
         {
-            Save(pending, save);
+            _snapshots.Copies.Save(pending, save);
         }
         else
         {

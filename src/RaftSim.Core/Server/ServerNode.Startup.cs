@@ -11,14 +11,19 @@ public sealed partial class ServerNode
     private bool _hasListened;
 
     // Starts the consensus after the log was read and the snapshot before it, if any, was restored.
-    private void Start(SnapshotHandle? snapshot, MonoTime now)
+    private void StartIfRecovered(MonoTime now)
     {
+        if (_self.HasConsensus || !_snapshots.IsRecovered(out SnapshotHandle? snapshot))
+        {
+            return;
+        }
+
         RecoveredState recovered = _log.Recovered with { Snapshot = snapshot };
         _self.EnterCluster(recovered.Cluster, isSaved: true);
         if (_self.Cluster.IsNone && snapshot is not null)
         {
             // The server stopped after it had stored its first snapshot, and before its log recorded the cluster.
-            _self.EnterCluster(_snapshots.Current!.Value.Cluster, isSaved: false);
+            _self.EnterCluster(_snapshots.StoredCluster, isSaved: false);
         }
 
         _first = new FirstCluster(_options.Peers, new PeerIdentity(_options.Address, _self.Id, _self.Disk), _options.Region);

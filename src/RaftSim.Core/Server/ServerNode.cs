@@ -16,6 +16,7 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
+    private readonly Snapshots _snapshots;
     private readonly LostWrites _lostWrites;
     private readonly Applier _applier;
     private readonly Departure _departure;
@@ -30,7 +31,6 @@ public sealed partial class ServerNode
     private readonly IApplyStage _apply;
     private readonly Prng _prng;
     private readonly Identities _identities;
-    private readonly SnapshotStore _snapshots;
     private readonly AutopilotDriver _autopilot;
     private readonly IConsensusEngine? _engine;
 
@@ -94,7 +94,7 @@ public sealed partial class ServerNode
         _reports = new StatusReports(_self, _members, _outbox, _log);
         _lostWrites = new LostWrites(_self, _callers.Pending);
         _applier = new Applier(_self, _events, _callers, _lostWrites, apply);
-        _snapshots = new SnapshotStore(disk);
+        _snapshots = new Snapshots(_self, _events, _identities, _outbox, _callers, _shutdown, _log, _applier, apply, disk);
         _log.Open();
     }
 
@@ -142,9 +142,8 @@ public sealed partial class ServerNode
 
             MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _announceAt), _log.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_tellNewsAt, _shutdown.NextDeadline));
-            next = MonoTime.Min(next, MonoTime.Min(_copiesExpireAt, _abandonRestoreAt));
+            next = MonoTime.Min(next, MonoTime.Min(_snapshots.NextDeadline, _abandonRestoreAt));
             next = _autopilot.IsRunning ? MonoTime.Min(next, _autopilot.NextDeadline) : next;
-            next = _fetch is null ? next : MonoTime.Min(next, _fetch.RetryAt);
             return _callers.Pending.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
         }
     }
@@ -186,7 +185,7 @@ public sealed partial class ServerNode
                 TryForm(now);
             }
 
-            RetryFetchIfDue(now);
+            _snapshots.Fetcher.RetryIfDue(now);
             _log.RetrySpaceIfDue(now);
         }
 
@@ -233,7 +232,8 @@ public sealed partial class ServerNode
                 TakeQueried(input.Number, (QueryResult)input.Body!);
                 break;
             case ServerInputKind.SnapshotStep:
-                TakeSnapshotStep(input.Number, (SnapshotOpResult)input.Body!, now);
+                _snapshots.HandleStep(input.Number, (SnapshotOpResult)input.Body!, now);
+                StartIfRecovered(now);
                 break;
             case ServerInputKind.StopRequested:
                 _shutdown.Begin(now);
@@ -254,7 +254,7 @@ public sealed partial class ServerNode
         {
             if (formed is null)
             {
-                _snapshots.Open(Id, Disk);
+                _snapshots.Open();
             }
             else
             {
@@ -268,8 +268,8 @@ public sealed partial class ServerNode
     {
         if ((completion.Ticket & SnapshotStore.TicketBit) != 0)
         {
-            _snapshots.Complete(completion);
-            TakeSnapshotEvents(now);
+            _snapshots.Complete(completion, now);
+            StartIfRecovered(now);
         }
         else
         {

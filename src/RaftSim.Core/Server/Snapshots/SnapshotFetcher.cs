@@ -1,0 +1,146 @@
+using RaftSim.Raft;
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Fetches a snapshot from the leader into the store. Deviation from dissertation §5.3: the leader only offers a snapshot, and
+/// the server that needs it pulls it chunk by chunk.
+/// </summary>
+internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOutbox outbox, SnapshotStore store)
+{
+    private SnapshotFetch? _fetch;
+    private MonoTime _notBefore;
+
+    public bool IsFetching => _fetch is not null;
+
+    public MonoTime NextDeadline => _fetch?.RetryAt ?? MonoTime.Never;
+
+    /// <summary>Whether an offer is new, and this server is ready for it.</summary>
+    public bool Wants(in SnapshotOffer offer, MonoTime now) =>
+        now >= _notBefore && (_fetch is null || _fetch.From != offer.From || _fetch.Last != offer.Last);
+
+    /// <summary>Begins to fetch an offered snapshot, or continues to fetch it from another server.</summary>
+    public void Begin(in SnapshotOffer offer, MonoTime now)
+    {
+        if (_fetch is { } fetch && fetch.Last == offer.Last && fetch.Snapshot is not null)
+        {
+            // Another server may have the same snapshot. If it does not, its first answer shows that.
+            fetch.From = offer.From;
+            fetch.GoesOn(now, hasArrived: false);
+            fetch.AskAgain();
+        }
+        else
+        {
+            Abandon();
+            _fetch = new SnapshotFetch(offer.From, offer.Last, self.Options.ElectionTimeout, now);
+        }
+
+        AskForChunks(now);
+    }
+
+    /// <summary>Asks again for chunks that have not arrived, or gives up.</summary>
+    public void RetryIfDue(MonoTime now)
+    {
+        if (_fetch is not { } fetch || now < fetch.RetryAt)
+        {
+            return;
+        }
+
+        if (now >= fetch.GiveUpAt || self.Raft.Commit >= fetch.Last.Index)
+        {
+            Abandon();
+            return;
+        }
+
+        fetch.AskAgain();
+        AskForChunks(now);
+    }
+
+    /// <summary>Handles a chunk that has arrived.</summary>
+    public void HandleChunk(in Envelope envelope, SnapshotChunk chunk, MonoTime now)
+    {
+        if (_fetch is not { } fetch || envelope.From != fetch.From || chunk.Snapshot.Last != fetch.Last)
+        {
+            return;
+        }
+
+        ulong taken = fetch.Taken;
+        if (chunk.Snapshot.Cluster != self.Cluster || !fetch.TryTake(chunk))
+        {
+            // The sender has another snapshot by now, and its next offer is for that one.
+            Abandon();
+            return;
+        }
+
+        if (!store.IsWriting && fetch.Snapshot is { } snapshot)
+        {
+            store.Create(snapshot);
+        }
+
+        // A server that only repeats itself does not extend the deadline.
+        if (fetch.Taken > taken)
+        {
+            fetch.GoesOn(now, hasArrived: true);
+            WriteArrived(fetch);
+            AskForChunks(now);
+        }
+    }
+
+    /// <summary>Continues with the next chunk, because the store has written the last one.</summary>
+    public void HandleWritten(MonoTime now)
+    {
+        if (_fetch is { } fetch)
+        {
+            fetch.Written();
+            fetch.GoesOn(now, hasArrived: false);
+            WriteArrived(fetch);
+            AskForChunks(now);
+        }
+    }
+
+    /// <summary>Ends the fetch, because the snapshot is durable.</summary>
+    public void Finish() => _fetch = null;
+
+    /// <summary>Gives the fetch up for a moment, because the disk is full.</summary>
+    public void HandleFullDisk(MonoTime now)
+    {
+        if (_fetch is { } fetch)
+        {
+            // The server retries sooner than with a snapshot of its own state, because it is of no use to the cluster
+            // until it has this one.
+            _fetch = null;
+            _notBefore = now + DurableLog.SpaceRetry;
+            events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
+                $"no snapshot of index {fetch.Last.Index} was fetched: the disk is full");
+        }
+    }
+
+    private void AskForChunks(MonoTime now)
+    {
+        SnapshotFetch fetch = _fetch!;
+        fetch.HasAsked(now);
+        while (fetch.TryNextToAsk(out ulong chunk))
+        {
+            SnapshotRequest request = new(fetch.Snapshot?.Id ?? default, fetch.Last, chunk);
+            outbox.SendToLeader(fetch.From, Lane.Control, ServerMessage.Of(request));
+        }
+    }
+
+    private void WriteArrived(SnapshotFetch fetch)
+    {
+        if (fetch.TryNextToWrite(out ReadOnlyMemory<byte> chunk))
+        {
+            store.Write(chunk);
+        }
+    }
+
+    private void Abandon()
+    {
+        if (_fetch is not null)
+        {
+            _fetch = null;
+            store.Abandon();
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using RaftSim.Raft;
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Sends chunks of the stored snapshot to servers that ask for them. It keeps no state about a transfer, and never sends more
+/// than was asked for.
+/// </summary>
+internal sealed class SnapshotSender(ThisServer self, Identities identities, ServerOutbox outbox, SnapshotStore store)
+{
+    // How many chunks may be read for other servers at a time. Further requests are not answered, and the servers ask again.
+    private const int ServingMax = 64;
+
+    private readonly SortedDictionary<ulong, (Envelope Asker, SnapshotChunk Answer)> _serving = [];
+
+    /// <summary>Until when another server is expected to ask for more of the stored snapshot.</summary>
+    public MonoTime ServedUntil { get; private set; }
+
+    // How long the server that has the snapshot waits for another request.
+    private Duration Patience => self.Options.ElectionTimeout * 10;
+
+    /// <summary>Begins to read a chunk that another server asks for.</summary>
+    public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
+    {
+        if (store.Current is not { } current
+            || current.Last != request.Last
+            || (!request.Id.IsNone && request.Id != current.Id))
+        {
+            StoredSnapshot gone = new(request.Id, self.Cluster, request.Last, 0);
+            SendChunk(envelope, new SnapshotChunk(gone, request.Chunk, default, 0));
+            return;
+        }
+
+        ServedUntil = now + Patience;
+        if (_serving.Count < ServingMax && request.Chunk < store.CurrentChunks)
+        {
+            ulong tag = identities.NextNumber();
+            SnapshotChunk answer = new(current, request.Chunk, default, store.CurrentChunks);
+            _serving.Add(tag, (envelope, answer));
+            store.Read(request.Chunk, tag);
+        }
+    }
+
+    /// <summary>Sends a chunk that the store has read; an empty one if it could not.</summary>
+    public void SendChunk(ulong tag, ReadOnlyMemory<byte> chunk)
+    {
+        if (_serving.Remove(tag, out (Envelope Asker, SnapshotChunk Answer) served))
+        {
+            SendChunk(served.Asker, served.Answer with { Bytes = chunk });
+        }
+    }
+
+    private void SendChunk(in Envelope asker, SnapshotChunk chunk) =>
+        outbox.Answer(asker, Lane.Bulk, ServerMessage.Of(chunk));
+}

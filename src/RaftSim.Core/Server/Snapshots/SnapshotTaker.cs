@@ -1,0 +1,145 @@
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Takes snapshots of this server's own state, so that the log before them can be dropped (dissertation §5.1). The state is
+/// captured between two commands, then read and written chunk by chunk while the server continues its work.
+/// </summary>
+internal sealed class SnapshotTaker(
+    ThisServer self, Reporter events, Identities identities, Applier applier, IApplyStage apply, SnapshotStore store)
+{
+    // The pause after a failed attempt, so that a full disk is not tried again at every command.
+    private static readonly Duration _retry = Duration.Seconds(10);
+
+    private SnapshotTaking? _taking;
+    private bool _takesNone;
+    private bool _isDamaged;
+    private int _restoresSaved;
+    private MonoTime _notBefore;
+
+    public bool IsTaking => _taking is not null;
+
+    // After an operator's restore, the log contains the whole state once more, and so does the memory.
+    private bool IsWanted => _isDamaged || applier.Restores.Completed != _restoresSaved;
+
+    /// <summary>Begins a snapshot if enough has been committed since the last one.</summary>
+    public void BeginIfDue(MonoTime servedUntil, MonoTime now)
+    {
+        LogIndex last = self.Raft.SnapshotEnd.Index;
+        if (_takesNone || _taking is not null || applier.IsAdopting
+            || applier.Restores.Current is not null || applier.Submitted <= last || now < _notBefore)
+        {
+            return;
+        }
+
+        ulong entries = applier.Submitted - last;
+        bool isDue = IsWanted || entries >= self.Options.SnapshotEntries
+            || applier.BytesSinceSnapshot >= self.Options.SnapshotBytes;
+
+        // While another server fetches the current snapshot, it is kept, within bounds: a slow server would otherwise
+        // never get a complete one. A damaged snapshot is of no use, so it is replaced.
+        bool isHeld = !IsWanted && now < servedUntil && entries / 4 < self.Options.SnapshotEntries
+            && applier.BytesSinceSnapshot / 4 < self.Options.SnapshotBytes;
+        if (isDue && !isHeld)
+        {
+            Begin();
+        }
+    }
+
+    /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
+    public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
+    {
+        if (_taking is null || number != _taking.Number)
+        {
+            return false;
+        }
+
+        HandleStep(_taking, result, now);
+        return true;
+    }
+
+    /// <summary>Continues with the next chunk, because the store has written the last one.</summary>
+    public void HandleWritten() => ReadOn(_taking!);
+
+    /// <summary>Ends the snapshot, which is durable now.</summary>
+    public void Finish(MonoTime now)
+    {
+        SnapshotTaking taking = _taking!;
+        apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Release));
+        _taking = null;
+        (_isDamaged, _restoresSaved) = (false, applier.Restores.Completed);
+
+        // The state is read beside the commands, so the report that they are applied may come later.
+        applier.Adopt(taking.Handle with { Length = taking.Length }, now);
+        events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
+            $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
+    }
+
+    /// <summary>Gives the snapshot up for a while, because the disk is full.</summary>
+    public void HandleFullDisk(MonoTime now)
+    {
+        LogIndex through = _taking!.Through;
+        _notBefore = now + _retry;
+        Abandon();
+        events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
+            $"no snapshot of index {through} was taken: the disk is full");
+    }
+
+    /// <summary>Records that the stored snapshot is damaged. A new one replaces it after the next entry.</summary>
+    public void NoteDamage() => _isDamaged = true;
+
+    /// <summary>Gives up the snapshot that is being taken.</summary>
+    public void Abandon()
+    {
+        apply.Submit(new SnapshotOp(_taking!.Number, SnapshotOpKind.Release));
+        if (_taking.IsCaptured)
+        {
+            store.Abandon();
+        }
+
+        _taking = null;
+    }
+
+    private void Begin()
+    {
+        // The state machine is captured after everything that was passed to it so far. The built-in state includes all
+        // of that already.
+        SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
+        SnapshotId id = identities.NewSnapshotId();
+        _taking = new SnapshotTaking(
+            identities.NextNumber(),
+            handle,
+            new StoredSnapshot(id, self.Cluster, handle.Last, self.Options.SnapshotChunkBytes),
+            applier.CapturePrefix(handle));
+        applier.NoteSnapshotBegun();
+        apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, applier.Submitted));
+    }
+
+    private void HandleStep(SnapshotTaking taking, SnapshotOpResult result, MonoTime now)
+    {
+        if (result.Error.Length > 0)
+        {
+            // A state machine without support for snapshots says so at once. After any other failure, a later attempt
+            // may succeed.
+            _takesNone = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
+            _notBefore = now + _retry;
+            Abandon();
+            events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
+                $"no snapshot of index {taking.Through} was taken: {result.Error}");
+        }
+        else if (result.Kind == SnapshotOpKind.Capture)
+        {
+            taking.IsCaptured = true;
+            store.Create(taking.Stored);
+            ReadOn(taking);
+        }
+        else
+        {
+            store.Write(taking.Seal(result.Length));
+        }
+    }
+
+    private void ReadOn(SnapshotTaking taking) =>
+        apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Read, Buffer: taking.NextChunk()));
+}

@@ -1,0 +1,149 @@
+using RaftSim.Raft;
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Coordinates all work with snapshots. The store holds one snapshot and writes at most one more, so taking, fetching and
+/// restoring exclude each other. This class decides between them, and passes each report to the one that it concerns.
+/// </summary>
+internal sealed class Snapshots
+{
+    private readonly ThisServer _self;
+    private readonly Reporter _events;
+    private readonly Shutdown _shutdown;
+    private readonly DurableLog _log;
+    private readonly SnapshotStore _store;
+    private readonly SnapshotTaker _taker;
+    private readonly SnapshotInstaller _installer;
+
+    public Snapshots(
+        ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Shutdown shutdown,
+        DurableLog log, Applier applier, IApplyStage apply, IDisk disk)
+    {
+        _self = self;
+        _events = events;
+        _shutdown = shutdown;
+        _log = log;
+        _store = new SnapshotStore(disk);
+        _taker = new SnapshotTaker(self, events, identities, applier, apply, _store);
+        _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store);
+        Fetcher = new SnapshotFetcher(self, events, outbox, _store);
+        Sender = new SnapshotSender(self, identities, outbox, _store);
+        Copies = new StateCopies(self, identities, callers, applier, apply);
+    }
+
+    public SnapshotFetcher Fetcher { get; }
+
+    public SnapshotSender Sender { get; }
+
+    public StateCopies Copies { get; }
+
+    /// <summary>The cluster of the stored snapshot; none if there is no snapshot.</summary>
+    public ClusterId StoredCluster => _store.Current?.Cluster ?? default;
+
+    public MonoTime NextDeadline => MonoTime.Min(Fetcher.NextDeadline, Copies.NextDeadline);
+
+    /// <summary>Starts to restore the stored snapshot, once the log is open.</summary>
+    public void Open() => _store.Open(_self.Id, _self.Disk);
+
+    /// <summary>Whether that has ended. The snapshot is <see langword="null"/> if the store has no snapshot.</summary>
+    public bool IsRecovered(out SnapshotHandle? snapshot)
+    {
+        snapshot = _installer.Recovered;
+        return _installer.IsRecovered;
+    }
+
+    /// <summary>Drops unused copies, and takes a snapshot if one is due.</summary>
+    public void DoWhatIsDue(MonoTime now)
+    {
+        Copies.Expire(now);
+        if (!_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring)
+        {
+            _taker.BeginIfDue(Sender.ServedUntil, now);
+        }
+    }
+
+    /// <summary>Handles the leader's offer of its snapshot.</summary>
+    public void HandleOffer(in SnapshotOffer offer, MonoTime now)
+    {
+        if (_installer.IsRestoring || !Fetcher.Wants(offer, now))
+        {
+            return;
+        }
+
+        if (_taker.IsTaking)
+        {
+            // The leader's snapshot is newer.
+            _taker.Abandon();
+        }
+
+        Fetcher.Begin(offer, now);
+    }
+
+    /// <summary>Handles the end of a step in the apply stage.</summary>
+    public void HandleStep(ulong number, SnapshotOpResult result, MonoTime now)
+    {
+        if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now))
+        {
+            Copies.HandleStep(number, result);
+        }
+    }
+
+    /// <summary>Handles the end of a disk operation of the store.</summary>
+    public void Complete(in DiskCompletion completion, MonoTime now)
+    {
+        _store.Complete(completion);
+        while (!_self.IsFailed && _store.TryTakeEvent(out SnapshotStoreEvent happened))
+        {
+            Handle(happened, now);
+        }
+    }
+
+    private void Handle(in SnapshotStoreEvent happened, MonoTime now)
+    {
+        switch (happened.Kind)
+        {
+            case SnapshotStoreEventKind.Opened:
+                _installer.Recover(_log.Recovered.LogStart.Index);
+                break;
+            case SnapshotStoreEventKind.Written when _taker.IsTaking:
+                _taker.HandleWritten();
+                break;
+            case SnapshotStoreEventKind.Written:
+                Fetcher.HandleWritten(now);
+                break;
+            case SnapshotStoreEventKind.Finished when _taker.IsTaking:
+                _taker.Finish(now);
+                break;
+            case SnapshotStoreEventKind.Finished:
+                Fetcher.Finish();
+                _installer.Begin();
+                break;
+            case SnapshotStoreEventKind.Full when _taker.IsTaking:
+                _taker.HandleFullDisk(now);
+                break;
+            case SnapshotStoreEventKind.Full:
+                Fetcher.HandleFullDisk(now);
+                break;
+            case SnapshotStoreEventKind.Read when _installer.HasAskedFor(happened.Tag):
+                _installer.HandleChunk(happened.Chunk, happened.IsLast, now);
+                break;
+            case SnapshotStoreEventKind.Read:
+                Sender.SendChunk(happened.Tag, happened.Chunk);
+                break;
+            case SnapshotStoreEventKind.Damaged when !_installer.HasAskedFor(happened.Tag):
+                // The state itself is intact.
+                Sender.SendChunk(happened.Tag, default);
+                _taker.NoteDamage();
+                _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
+                    $"{happened.Text}; another snapshot will take its place");
+                break;
+            case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
+                _shutdown.Fail(happened.Text);
+                break;
+            default:
+                throw new InvariantException($"unknown event {happened.Kind} of the snapshots");
+        }
+    }
+}

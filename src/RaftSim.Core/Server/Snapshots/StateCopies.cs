@@ -1,0 +1,158 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Keeps copies of the replicated state for operators to save. Each copy is captured between two commands, like a snapshot, and
+/// read part by part on the server that was asked. It does not affect the log.
+/// </summary>
+internal sealed class StateCopies(ThisServer self, Identities identities, Callers callers, Applier applier, IApplyStage apply)
+{
+    // A further copy replaces the one that has been unused for longest.
+    private const int CopiesMax = 4;
+
+    private readonly List<StateCopy> _copies = [];
+
+    /// <summary>How long an operator may pause while saving or restoring a state.</summary>
+    public static Duration OperatorPatience => Duration.Seconds(30);
+
+    /// <summary>When the next unused copy expires.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Answers a request for a part of a copy, now or when the part has been read.</summary>
+    public void Save(PendingRequest pending, SaveSnapshotRequest request)
+    {
+        if (request.Save == 0)
+        {
+            Begin(pending);
+            return;
+        }
+
+        StateCopy? copy = _copies.Find(candidate => candidate.Save == request.Save);
+        if (copy?.IsNext(request.Part) == true)
+        {
+            Await(copy, pending);
+            if (!copy.IsReading)
+            {
+                ReadOn(copy);
+            }
+        }
+        else if (copy?.Latest is { } latest && latest.Part == request.Part)
+        {
+            // The answer was lost, so it is sent again.
+            callers.Complete(pending, latest);
+        }
+        else
+        {
+            callers.Complete(pending, new ErrorReply(
+                ServerErrorKind.NotFound, $"{self.Options.Name} no longer has the copy of the state that is being saved"));
+        }
+    }
+
+    /// <summary>Handles the end of a step in the apply stage, if it belongs to a copy.</summary>
+    public void HandleStep(ulong number, SnapshotOpResult result)
+    {
+        if (_copies.Find(copy => copy.Number == number) is { } copy)
+        {
+            HandleStep(copy, result);
+        }
+    }
+
+    /// <summary>Drops the copies that have not been read for too long.</summary>
+    public void Expire(MonoTime now)
+    {
+        if (_copies.Count == 0)
+        {
+            return;
+        }
+
+        NextDeadline = MonoTime.Never;
+        for (int i = _copies.Count - 1; i >= 0; i--)
+        {
+            StateCopy copy = _copies[i];
+            copy.ExpiresAt = copy.ExpiresAt == MonoTime.Never || copy.IsAwaited ? now + OperatorPatience : copy.ExpiresAt;
+            if (now >= copy.ExpiresAt)
+            {
+                Drop(copy, "the copy of the state was not read for too long");
+            }
+            else
+            {
+                NextDeadline = MonoTime.Min(NextDeadline, copy.ExpiresAt);
+            }
+        }
+    }
+
+    // The state machine is captured after everything that was passed to it so far. The built-in state includes all of
+    // that already.
+    private void Begin(PendingRequest pending)
+    {
+        if (applier.Submitted == LogIndex.Zero)
+        {
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has no state to save yet"));
+            return;
+        }
+
+        if (_copies.Count == CopiesMax)
+        {
+            Drop(_copies[0]);
+        }
+
+        SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
+        StateCopy copy = new(
+            identities.NewCopyName(),
+            identities.NextNumber(),
+            handle.Last,
+            applier.CapturePrefix(handle));
+        _copies.Add(copy);
+        Await(copy, pending);
+        apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));
+    }
+
+    private void Await(StateCopy copy, PendingRequest pending)
+    {
+        callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
+        copy.Await(pending);
+
+        // The copy that has been unused for longest stays at the front.
+        _copies.Remove(copy);
+        _copies.Add(copy);
+        copy.ExpiresAt = MonoTime.Never;
+    }
+
+    private void ReadOn(StateCopy copy) =>
+        apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Read, Buffer: copy.BeginPart()));
+
+    private void HandleStep(StateCopy copy, SnapshotOpResult result)
+    {
+        if (result.Error.Length > 0)
+        {
+            Drop(copy, $"the state of {self.Options.Name} cannot be saved: {result.Error}");
+        }
+        else if (result.Kind == SnapshotOpKind.CaptureCopy)
+        {
+            copy.StateMachine = result.Name;
+            ReadOn(copy);
+        }
+        else
+        {
+            Answer(copy, copy.EndPart(result.Length));
+        }
+    }
+
+    private void Answer(StateCopy copy, ServerReply reply)
+    {
+        copy.ExpiresAt = MonoTime.Never;
+        foreach (PendingRequest pending in copy.TakeReaders())
+        {
+            if (pending.Stage == PendingStage.Querying)
+            {
+                callers.Complete(pending, reply);
+            }
+        }
+    }
+
+    private void Drop(StateCopy copy, string reason = "too many copies of the state are being saved")
+    {
+        _copies.Remove(copy);
+        apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Release));
+        Answer(copy, new ErrorReply(ServerErrorKind.Refused, reason));
+    }
+}
