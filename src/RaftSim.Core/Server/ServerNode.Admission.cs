@@ -15,7 +15,7 @@ public sealed partial class ServerNode
     private void Welcome(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         bool asks = announcement.Intent == JoinIntent.Asks;
-        if (asks && DifferenceFrom(envelope, announcement) is { } difference)
+        if (asks && _compatibility.DifferenceFrom(envelope, announcement) is { } difference)
         {
             _events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not let in", envelope.From);
             return;
@@ -118,7 +118,7 @@ public sealed partial class ServerNode
         _events.RefuseOnce(EventAction.AddServer, reason, text, envelope.From);
         if (announcement.WantsAnswer)
         {
-            Answer(envelope, announcement, text);
+            _discovery.Announcer.Answer(envelope, announcement, text);
         }
     }
 
@@ -149,22 +149,6 @@ public sealed partial class ServerNode
         return former;
     }
 
-    // A member that restarts with the name of another keeps its vote, because the cluster may need it.
-    private void ReportNamesake(in Envelope envelope, Announcement announcement)
-    {
-        Configuration configuration = _self.Raft.Configuration;
-        foreach (ConfiguredServer server in configuration.Contains(envelope.From) ? configuration.Servers : [])
-        {
-            if (server.Id != envelope.From
-                && string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal))
-            {
-                _events.RefuseOnce(EventAction.Contact, ReasonCode.SameName,
-                    $"the members at {server.Address} and {envelope.FromAddress} are both called {announcement.Name}: "
-                    + "give each a name of its own", envelope.From);
-            }
-        }
-    }
-
     // Removes a configured server that has the id, the address or the name of another one, after it has been silent for the
     // failure timeout.
     private void Replace(
@@ -184,8 +168,9 @@ public sealed partial class ServerNode
 
             if (isSameFolder && HasAnsweredBeside(server, place, envelope))
             {
-                ReportCopy(server.Id, place, envelope.FromAddress);
-                Announce(envelope.FromAddress, Describe(envelope.FromAddress) with { TwinAt = place });
+                _discovery.Twins.ReportCopy(server.Id, place, envelope.FromAddress);
+                _discovery.Announcer.Announce(
+                    envelope.FromAddress, _discovery.Announcer.Describe(envelope.FromAddress) with { TwinAt = place });
                 return;
             }
 

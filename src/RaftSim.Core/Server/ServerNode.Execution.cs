@@ -31,7 +31,7 @@ public sealed partial class ServerNode
                 Transfer(pending, transfer, now);
                 break;
             case WriteRecordsRequest write:
-                if (!IsWaitingForVersions(pending))
+                if (!_compatibility.IsWaitingForVersions(pending))
                 {
                     Propose(pending,
                         new WriteRecordsCommand(write.Writes) { Id = pending.Command, Time = _self.WallTimeAt(now) }, now);

@@ -21,7 +21,7 @@ public sealed partial class ServerNode
 
     private void ProposeStep(PendingRequest pending, RestoreSnapshotRequest request, MonoTime now)
     {
-        if (request.Step.Verb == RestoreVerb.Begin && IsWaitingForVersions(pending))
+        if (request.Step.Verb == RestoreVerb.Begin && _compatibility.IsWaitingForVersions(pending))
         {
             return;
         }

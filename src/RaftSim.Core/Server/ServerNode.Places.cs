@@ -6,33 +6,6 @@ namespace RaftSim.Server;
 // docs/decisions/0008-one-identity-one-place.md.
 public sealed partial class ServerNode
 {
-    // Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise none.
-    private ServerAddress OtherSpellingOf(in Envelope envelope) =>
-        _self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
-        && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
-
-    // Replies count only from the place of the server. So do requests for votes, unless the candidate was added again after
-    // the configuration that this server knows. Messages of a leader always count, because it was elected by these rules.
-    private bool IsFromItsPlace(in Envelope envelope, in RaftMessage message)
-    {
-        bool isVote = message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote;
-        if (!isVote && !IsAnswer(envelope.Message))
-        {
-            return true;
-        }
-
-        if (!_self.Raft.Configuration.TryFind(message.From, out ConfiguredServer server))
-        {
-            // For a candidate that is not in its place, only the list shows whether it has moved or is a copy.
-            return !isVote || message.AddedAt > LogIndex.Zero || _members.IsListed(envelope.FromAddress);
-        }
-
-        // If a server's disk was wiped after the server was added, its answers must not count as those of its former self.
-        return server.Disk == envelope.FromDisk
-            ? _members.Places.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
-            : isVote;
-    }
-
     // Corrects the configuration for all moved servers at once. If only the first one were corrected, the others would
     // no longer be a majority that has moved. The last one has the failure timeout to arrive.
     private bool CorrectAddresses(MonoTime now)
@@ -67,36 +40,4 @@ public sealed partial class ServerNode
 
         return false;
     }
-
-    // Handles a message from another process with this server's id and data folder.
-    private void MeetTwin(in Envelope envelope, MonoTime now)
-    {
-        if (envelope.FromDisk != _self.Disk || envelope.FromAddress.IsSameAs(_options.Address)
-            || envelope.Message.Kind != ServerMessageKind.Announcement)
-        {
-            HearItself(envelope);
-            return;
-        }
-
-        // The process with the newer configuration entry knows better which of the two counts.
-        Announcement announcement = (Announcement)envelope.Message.Body!;
-        ConfiguredServer own = _members.OwnEntry;
-        MeetTwinAt(envelope.FromAddress, _members.Places.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
-        if (announcement.WantsAnswer)
-        {
-            Announce(envelope.FromAddress, wantsAnswer: false);
-        }
-    }
-
-    private void MeetTwinAt(ServerAddress address, bool isFirst, MonoTime now)
-    {
-        _members.Places.MeetTwin(_members.Table.Heard(_self.Id, _self.Disk, address, now));
-        _members.JudgeOwnPlace(now);
-        ReportCopy(_self.Id, isFirst ? _options.Address : address, isFirst ? address : _options.Address);
-    }
-
-    private void ReportCopy(ServerId id, ServerAddress first, ServerAddress second) =>
-        _events.RefuseOnce(EventAction.AddServer, ReasonCode.CopiedFolder,
-            $"server {id} runs at two addresses, {first} and {second}, with copies of one data folder: "
-            + $"the one at {second} is rejected. Stop it, or start it with an empty folder", id);
 }

@@ -46,13 +46,19 @@ public sealed partial class ServerNode
             return new ErrorReply(ServerErrorKind.Refused, $"{_options.Name} has not read its data folder yet");
         }
 
-        if ((SessionObjection(request) ?? ObjectionOfFormerCluster(request, now)) is { } objection)
+        if ((SessionObjection(request) ?? ObjectionToFirstRecords(request, now)) is { } objection)
         {
             return objection;
         }
 
         return request.SizeProblem() is { } problem ? new ErrorReply(ServerErrorKind.Refused, problem) : null;
     }
+
+    // The first records are the first token. It must not come from a cluster that an operator mistakes for the old one.
+    private ErrorReply? ObjectionToFirstRecords(ServerRequest request, MonoTime now) =>
+        request is WriteRecordsRequest && _applier.State.Records.Index == LogIndex.Zero
+            ? _discovery.Strays.ObjectionOfFormerCluster(now)
+            : null;
 
     // Takes the next step for a request: carries it out here, sends it to the leader, or leaves it waiting.
     private void Advance(PendingRequest pending, MonoTime now)
@@ -69,7 +75,10 @@ public sealed partial class ServerNode
         }
         else if (pending.Request is JoinRequest)
         {
-            ContinueJoin(pending, now);
+            if (_discovery.Joining.Continue(pending, now) is { } joined)
+            {
+                _callers.Complete(pending, joined);
+            }
         }
         else if (pending.Request.IsStale)
         {
@@ -85,7 +94,7 @@ public sealed partial class ServerNode
         {
             Execute(pending, now);
         }
-        else if (!raft.Leader.IsNone && ObjectionForLeader(pending.Request) is { } objection)
+        else if (!raft.Leader.IsNone && _compatibility.ObjectionForLeader(pending.Request) is { } objection)
         {
             _callers.Complete(pending, objection);
         }
@@ -262,7 +271,7 @@ public sealed partial class ServerNode
     {
         if (pending.Join is { } attempt)
         {
-            return ConcludeJoin(attempt);
+            return _discovery.Joining.Conclude(attempt);
         }
 
         bool leads = _self.IsStarted && _self.Raft.Role == RaftRole.Leader;

@@ -24,7 +24,7 @@ public sealed partial class ServerNode
 
         SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
         {
-            ForgetsGaps = verb == SessionVerb.Propose && !IsKnownToAll(ClusterCommand.SessionGapsLevel),
+            ForgetsGaps = verb == SessionVerb.Propose && !_compatibility.IsKnownToAll(ClusterCommand.SessionGapsLevel),
         };
     }
 

@@ -5,11 +5,6 @@ namespace RaftSim.Server;
 // Starts a server from its data folder: recovery, and the forming of a first cluster.
 public sealed partial class ServerNode
 {
-    private static readonly Term _formingTerm = new(1);
-
-    // Whether the formation delay has passed.
-    private bool _hasListened;
-
     // Starts the consensus after the log was read and the snapshot before it, if any, was restored.
     private void StartIfRecovered(MonoTime now)
     {
@@ -26,22 +21,16 @@ public sealed partial class ServerNode
             _self.EnterCluster(_snapshots.StoredCluster, isSaved: false);
         }
 
-        _first = new FirstCluster(_options.Peers, new PeerIdentity(_options.Address, _self.Id, _self.Disk), _options.Region);
         StartRaft(recovered, now);
-        BeginToJoin();
-        _announceAt = now;
         RaftStatus status = _self.Raft.Status;
         _events.Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
             ? $"{_options.Name} starts with an empty log as {_self.Id}"
             : $"{_options.Name} starts as {_self.Id} with a log to index {status.LastIndex}, term {status.Term}"
                 + (snapshot is null ? "" : $", and a snapshot of index {snapshot.Last.Index}"));
-        if (_self.IsEmpty && MayForm && _options.FormationDelay > Duration.Zero)
+        if (_discovery.Start(now))
         {
-            _events.Raise(ServerEventKind.Membership, new(EventAction.FormCluster, EventPhase.Issued),
-                $"{_options.Name} listens for {_options.FormationDelay} before it forms a cluster, in case it had one before");
+            HandleLogEvents(now);
         }
-
-        TryForm(now);
     }
 
     private void StartRaft(RecoveredState recovered, MonoTime now)
@@ -57,50 +46,6 @@ public sealed partial class ServerNode
         _members.Start(now);
     }
 
-    // A server that follows a leader belongs to a running cluster, even if no entry has reached it yet.
-    private bool AgreesToForm => _self.IsEmpty && _self.Raft.Leader.IsNone && _hasListened && !_asksToJoin;
-
-    // Everything is written as one batch, so cluster id, term and first configuration are stored together or not at all.
-    private void TryForm(MonoTime now)
-    {
-        _hasListened = now - _self.StartedAt >= _options.FormationDelay;
-        if (_log.IsForming || !_self.Cluster.IsNone || !_self.IsEmpty || !MayForm || !_hasListened
-            || _first!.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
-        {
-            return;
-        }
-
-        LogEntry[] entries =
-        [
-            new(new LogIndex(1), _formingTerm, EntryKind.Configuration, _options.Raft.Codec.Encode(configuration)),
-        ];
-        _log.WriteFirst(new RecoveredState
-        {
-            Cluster = _identities.NewClusterId(),
-            HardState = new HardState(_formingTerm, default),
-            Entries = entries,
-        });
-        HandleLogEvents(now);
-    }
-
-    private bool HasDistinctNames(Configuration configuration)
-    {
-        SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
-        foreach (ConfiguredServer server in configuration.Servers)
-        {
-            string name = _members.NameOf(server);
-            if (!owners.TryAdd(name, server.Address))
-            {
-                _events.RefuseOnce(
-                    EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
-                    + $"are both called {name}: no cluster forms before each has a name of its own", server.Id);
-                return false;
-            }
-        }
-
-        return true;
-    }
-
     private void FinishForming(RecoveredState formed, MonoTime now)
     {
         _self.EnterCluster(formed.Cluster, isSaved: true);
@@ -110,14 +55,5 @@ public sealed partial class ServerNode
 
         // Only this server has a log, so no other server can lead, and there is no reason to wait.
         _self.Raft.Campaign(now);
-    }
-
-    // A server without a log does not belong to any cluster yet, whatever it knew before. It joins the cluster that
-    // addresses it by its identity.
-    private void Join(ClusterId cluster)
-    {
-        _self.EnterCluster(cluster, isSaved: false);
-        _events.Raise(ServerEventKind.ClusterJoined, new(EventAction.JoinCluster, EventPhase.Done),
-            $"{_options.Name} joins the cluster {cluster}");
     }
 }

@@ -16,6 +16,9 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
+    private readonly Compatibility _compatibility;
+    private readonly Discovery _discovery;
+    private readonly MessageGate _gate;
     private readonly Snapshots _snapshots;
     private readonly LostWrites _lostWrites;
     private readonly Applier _applier;
@@ -33,8 +36,6 @@ public sealed partial class ServerNode
     private readonly Identities _identities;
     private readonly AutopilotDriver _autopilot;
     private readonly IConsensusEngine? _engine;
-
-    private FirstCluster? _first;
 
     /// <summary>
     /// Starts to read the data folder. If an option is out of range, it throws an <see cref="ArgumentException"/> that
@@ -80,8 +81,6 @@ public sealed partial class ServerNode
         _self = new ThisServer(options, engine);
         _events = new Reporter(_self, events);
         _identities = new Identities(prng.Derive(IdentityStream));
-        _announceAt = now;
-        _answerStrayAt = now;
         _members = new MemberDirectory(_self, _events, _identities.FirstRound);
         _outbox = new ServerOutbox(_self, _members, transport);
         _view = new AutopilotView(options, _members.Table, _members.Detector, _members.Names);
@@ -94,6 +93,9 @@ public sealed partial class ServerNode
         _reports = new StatusReports(_self, _members, _outbox, _log);
         _lostWrites = new LostWrites(_self, _callers.Pending);
         _applier = new Applier(_self, _events, _callers, _lostWrites, apply);
+        _compatibility = new Compatibility(_self, _members, _callers);
+        _discovery = new Discovery(_self, _events, _identities, _members, _outbox, _log, _departure, _compatibility);
+        _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Strays, _discovery.Twins);
         _snapshots = new Snapshots(_self, _events, _identities, _outbox, _callers, _shutdown, _log, _applier, apply, disk);
         _log.Open();
     }
@@ -140,8 +142,8 @@ public sealed partial class ServerNode
                 return _callers.Pending.Count > 0 && !_self.IsFailed ? _checkRequestsAt : MonoTime.Never;
             }
 
-            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _announceAt), _log.NextDeadline);
-            next = MonoTime.Min(next, MonoTime.Min(_tellNewsAt, _shutdown.NextDeadline));
+            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _discovery.NextDeadline), _log.NextDeadline);
+            next = MonoTime.Min(next, _shutdown.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_snapshots.NextDeadline, _abandonRestoreAt));
             next = _autopilot.IsRunning ? MonoTime.Min(next, _autopilot.NextDeadline) : next;
             return _callers.Pending.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
@@ -179,10 +181,9 @@ public sealed partial class ServerNode
                 _self.Raft.Tick(now);
             }
 
-            if (now >= MonoTime.Min(_announceAt, _tellNewsAt))
+            if (now >= _discovery.NextDeadline && _discovery.Tick(now))
             {
-                AnnounceItself(now);
-                TryForm(now);
+                HandleLogEvents(now);
             }
 
             _snapshots.Fetcher.RetryIfDue(now);

@@ -1,0 +1,83 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Forms a first cluster from the listed servers. See docs/decisions/0002-forming-a-cluster.md.</summary>
+internal sealed class Formation(
+    ThisServer self, Reporter events, Identities identities, MemberDirectory members, DurableLog log, JoinWish wish)
+{
+    private static readonly Term _formingTerm = new(1);
+
+    private FirstCluster? _first;
+
+    // Whether the formation delay has passed.
+    private bool _hasListened;
+
+    /// <summary>What the listed servers have announced. It needs this server's identity, so it exists after the start.</summary>
+    public FirstCluster First =>
+        _first ??= new(self.Options.Peers, new PeerIdentity(self.Options.Address, self.Id, self.Disk), self.Options.Region);
+
+    /// <summary>
+    /// Whether this server would be part of a first cluster. A server that follows a leader belongs to a running cluster,
+    /// even if no entry has reached it yet.
+    /// </summary>
+    public bool AgreesToForm => self.IsEmpty && self.Raft.Leader.IsNone && _hasListened && !wish.Asks;
+
+    /// <summary>Writes the first configuration if it is this server's turn and all agree. Returns whether it did.</summary>
+    public bool TryBegin(bool mayForm, MonoTime now)
+    {
+        _hasListened = now - self.StartedAt >= self.Options.FormationDelay;
+        if (log.IsForming || !self.Cluster.IsNone || !self.IsEmpty || !mayForm || !_hasListened
+            || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
+        {
+            return false;
+        }
+
+        LogEntry[] entries =
+        [
+            new(new LogIndex(1), _formingTerm, EntryKind.Configuration, self.Options.Raft.Codec.Encode(configuration)),
+        ];
+        log.WriteFirst(new RecoveredState
+        {
+            Cluster = identities.NewClusterId(),
+            HardState = new HardState(_formingTerm, default),
+            Entries = entries,
+        });
+        return true;
+    }
+
+    /// <summary>Reports why no cluster can form with the sender, if that is so.</summary>
+    public void ReportObstacle(in Envelope envelope, Announcement announcement)
+    {
+        if (!string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
+        {
+            events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherRegion,
+                $"{announcement.Name} at {envelope.FromAddress} is of region {announcement.Region}, not "
+                + $"{self.Options.Region}: no cluster forms with it", envelope.From);
+        }
+        else if (announcement.PeerListHash != First.ListHash)
+        {
+            events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherPeers,
+                $"{announcement.Name} at {envelope.FromAddress} was told of other servers than "
+                + string.Join(", ", First.Listed) + ": no cluster forms before the lists are the same", envelope.From);
+        }
+    }
+
+    private bool HasDistinctNames(Configuration configuration)
+    {
+        SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            string name = members.NameOf(server);
+            if (!owners.TryAdd(name, server.Address))
+            {
+                events.RefuseOnce(
+                    EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
+                    + $"are both called {name}: no cluster forms before each has a name of its own", server.Id);
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

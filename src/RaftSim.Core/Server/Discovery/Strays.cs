@@ -1,0 +1,131 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Handles messages that are meant for another server: one at another address, one of another cluster, or the one that had this
+/// address before. See docs/decisions/0002-forming-a-cluster.md.
+/// </summary>
+internal sealed class Strays(
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinWish wish, Announcer announcer,
+    Joining joining)
+{
+    private const string JoinInstead = "start it with an empty folder and --join";
+
+    private MonoTime? _answeredAt;
+
+    // The latest message of another cluster to this server's former self, as a line for the operator, and its time.
+    private (string Text, MonoTime At)? _claim;
+
+    /// <summary>Handles a message that names another receiver.</summary>
+    public void Handle(in Envelope envelope, MonoTime now)
+    {
+        bool isForFormerSelf = envelope.ToAddress.IsSameAs(self.Options.Address);
+        if (!isForFormerSelf)
+        {
+            ReportWrongRoute(envelope, now);
+        }
+
+        if (envelope.Cluster.IsNone)
+        {
+            return;
+        }
+
+        if (self.IsEmpty)
+        {
+            // A listed server makes itself known by its announcements. For any other cluster this message is the only sign.
+            if (isForFormerSelf && joining.MayForm && self.Cluster.IsNone && !members.IsListed(envelope.FromAddress))
+            {
+                wish.AskFormerCluster(now);
+                events.Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
+                    $"{self.Options.Name} forms no cluster and asks to join: {DescribeWriter(envelope)}", envelope.From);
+            }
+
+            // This finds the cluster even if the members that the server was told to ask are gone.
+            if (wish.Asks)
+            {
+                joining.AddContact(envelope.FromAddress);
+                wish.HearFormerCluster(now);
+            }
+        }
+        else if (isForFormerSelf && envelope.Cluster != self.Cluster)
+        {
+            _claim = ($"{self.Options.Name} runs a second cluster, {self.Cluster}: {DescribeWriter(envelope)}. "
+                + $"If {self.Options.Name} has lost its data, {JoinInstead} {envelope.FromAddress}", now);
+            events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, _claim.Value.Text, envelope.From);
+            Answer(envelope, default, now);
+        }
+    }
+
+    /// <summary>
+    /// Whether an announcement comes from another cluster, which is then reported. A server with a log of another cluster
+    /// cannot take any entry of this one. Its announcement is not a sign of life of the server that was at its address
+    /// before, and no server is removed because of it (decision 2). Its folder must be emptied, or put back where it belongs.
+    /// </summary>
+    public bool IsStranger(in Envelope envelope, Announcement announcement)
+    {
+        if (self.IsEmpty || announcement.IsEmpty || envelope.Cluster == self.Cluster)
+        {
+            return false;
+        }
+
+        if (announcement.AskedAt.IsNone && announcement.Intent != JoinIntent.Invites)
+        {
+            bool isAtMembersAddress = self.Raft.Configuration.Servers.ToArray().Select(static server => server.Address)
+                .Any(envelope.FromAddress.IsSameAs);
+            events.RefuseOnce(EventAction.AddServer, ReasonCode.OtherCluster,
+                $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}: "
+                + "it is not let in"
+                + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinInstead}" : ""),
+                envelope.From);
+        }
+
+        if (announcement.WantsAnswer)
+        {
+            announcer.Answer(envelope, announcement);
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Notifies the sender that its message has reached the wrong server. A name may have several records. Only the receiver
+    /// can see that a connection has reached the wrong server.
+    /// </summary>
+    public void ReportWrongRoute(in Envelope envelope, MonoTime now) => Answer(envelope, envelope.ToAddress, now);
+
+    /// <summary>Returns a refusal while another cluster writes to this server's former self.</summary>
+    public ErrorReply? ObjectionOfFormerCluster(MonoTime now) =>
+        _claim is { } claim && now - claim.At <= self.Options.FailureTimeout
+            ? new ErrorReply(ServerErrorKind.Refused, claim.Text) { Reason = ReasonCode.OtherCluster }
+            : null;
+
+    /// <summary>
+    /// On the leader: writes to members that have been silent. The built-in engine writes to silent servers all the time. The
+    /// messages of other engines carry no identities, so a server that has taken the address of a member would never learn of
+    /// this cluster.
+    /// </summary>
+    public void CallSilentServers(MonoTime now)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (server.Id != self.Id && (members.Find(server) is not { } member
+                || now - member.HeardAt > self.Options.AnnounceInterval * 2))
+            {
+                outbox.SendTo(server.Id, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
+            }
+        }
+    }
+
+    private void Answer(in Envelope envelope, ServerAddress notAt, MonoTime now)
+    {
+        if (_answeredAt is not { } last || now - last >= self.Options.AnnounceInterval)
+        {
+            _answeredAt = now;
+            announcer.Announce(envelope.FromAddress, announcer.Describe(envelope.FromAddress) with { NotAt = notAt });
+        }
+    }
+
+    private static string DescribeWriter(in Envelope envelope) =>
+        $"{envelope.FromAddress} of the cluster {envelope.Cluster} still writes to its member at {envelope.ToAddress}";
+}

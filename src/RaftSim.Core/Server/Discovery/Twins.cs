@@ -1,0 +1,43 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Detects copies of a data folder that run beside their original. See docs/decisions/0008-one-identity-one-place.md.
+/// </summary>
+internal sealed class Twins(ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, Joining joining)
+{
+    /// <summary>Handles a message from another process with this server's id and data folder.</summary>
+    public void Meet(in Envelope envelope, MonoTime now)
+    {
+        if (envelope.FromDisk != self.Disk || envelope.FromAddress.IsSameAs(self.Options.Address)
+            || envelope.Message.Kind != ServerMessageKind.Announcement)
+        {
+            joining.HearItself(envelope);
+            return;
+        }
+
+        // The process with the newer configuration entry knows better which of the two counts.
+        Announcement announcement = (Announcement)envelope.Message.Body!;
+        ConfiguredServer own = members.OwnEntry;
+        MeetAt(envelope.FromAddress, members.Places.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
+        if (announcement.WantsAnswer)
+        {
+            announcer.Announce(envelope.FromAddress, wantsAnswer: false);
+        }
+    }
+
+    /// <summary>Records that another process with this server's id and data folder runs at an address.</summary>
+    public void MeetAt(ServerAddress address, bool isFirst, MonoTime now)
+    {
+        members.Places.MeetTwin(members.Table.Heard(self.Id, self.Disk, address, now));
+        members.JudgeOwnPlace(now);
+        ReportCopy(self.Id, isFirst ? self.Options.Address : address, isFirst ? address : self.Options.Address);
+    }
+
+    /// <summary>Reports that a server runs twice, and that the second process is rejected.</summary>
+    public void ReportCopy(ServerId id, ServerAddress first, ServerAddress second) =>
+        events.RefuseOnce(EventAction.AddServer, ReasonCode.CopiedFolder,
+            $"server {id} runs at two addresses, {first} and {second}, with copies of one data folder: "
+            + $"the one at {second} is rejected. Stop it, or start it with an empty folder", id);
+}

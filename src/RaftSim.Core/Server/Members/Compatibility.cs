@@ -1,0 +1,89 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Checks that servers can work together. A server stops at a command that it does not know. So commands of later versions are
+/// proposed only if every server of the cluster knows them.
+/// </summary>
+internal sealed class Compatibility(ThisServer self, MemberDirectory members, Callers callers)
+{
+    /// <summary>
+    /// Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to the
+    /// same result.
+    /// </summary>
+    public (ReasonCode Reason, string Text)? DifferenceFrom(in Envelope envelope, Announcement other)
+    {
+        string who = $"{other.Name} at {envelope.FromAddress}";
+        if (!string.Equals(other.Region, self.Options.Region, StringComparison.Ordinal))
+        {
+            return (ReasonCode.OtherRegion,
+                $"{who} is of region {other.Region}, and {self.Options.Name} is of region {self.Options.Region}");
+        }
+
+        if (other.RaftProtocol != AutopilotView.RaftProtocol)
+        {
+            return (ReasonCode.OtherProtocol, $"{who} speaks version {other.RaftProtocol} of the Raft protocol, and "
+                + $"{self.Options.Name} speaks version {AutopilotView.RaftProtocol}");
+        }
+
+        return !self.IsEmpty && !other.IsEmpty && envelope.Cluster != self.Cluster
+            ? (ReasonCode.OtherCluster,
+                $"{who} has a log of cluster {envelope.Cluster}, and {self.Options.Name} of cluster {self.Cluster}")
+            : null;
+    }
+
+    /// <summary>
+    /// Refuses a request while a server runs an older version. If this leader has not heard from a server yet, the request
+    /// waits.
+    /// </summary>
+    public bool IsWaitingForVersions(PendingRequest pending)
+    {
+        pending.Obstacle = null;
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (server.Id == self.Id)
+            {
+                continue;
+            }
+
+            if (members.Find(server)?.Announcement is not { } announcement)
+            {
+                pending.Obstacle = $"the version of {members.Display(server.Id)} is not known: start it or remove it first";
+            }
+            else if (announcement.CommandLevel < ClusterCommand.Level)
+            {
+                callers.Complete(pending, TooOld(server.Id, announcement));
+                return true;
+            }
+        }
+
+        return pending.Obstacle is not null;
+    }
+
+    /// <summary>Whether every server of the configuration has announced that it knows the commands of a level.</summary>
+    public bool IsKnownToAll(int level)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? 0) < level)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Refuses a request that an older leader would not answer at all.</summary>
+    public ErrorReply? ObjectionForLeader(ServerRequest request) =>
+        request is SaveSnapshotRequest or RestoreSnapshotRequest or GetRecordsRequest or WriteRecordsRequest
+        && members.FindLeader(self.Raft.Leader)?.Announcement is { } announcement
+        && announcement.CommandLevel < ClusterCommand.Level
+            ? TooOld(self.Raft.Leader, announcement)
+            : null;
+
+    private ErrorReply TooOld(ServerId server, Announcement announcement) => new(
+        ServerErrorKind.Refused,
+        $"{members.Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
+}
