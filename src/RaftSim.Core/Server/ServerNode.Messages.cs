@@ -47,7 +47,7 @@ public sealed partial class ServerNode
                 _reports.AnswerStats(envelope, (StatsRequest)envelope.Message.Body!, now);
                 break;
             case ServerMessageKind.StatsReply:
-                TakeStats(envelope, (StatsReply)envelope.Message.Body!, now);
+                _leadership.Autopilot.HandleStats(envelope, (StatsReply)envelope.Message.Body!, now);
                 break;
             case ServerMessageKind.Forward:
                 TakeForwarded(envelope, (ForwardedRequest)envelope.Message.Body!, now);
@@ -73,10 +73,10 @@ public sealed partial class ServerNode
         switch (_discovery.Hear(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
-                _autopilot.ServerAnnounced(envelope.From);
+                _leadership.Autopilot.Driver.ServerAnnounced(envelope.From);
                 break;
             case AnnouncementOutcome.FromOutsider:
-                Welcome(envelope, announcement, now);
+                _leadership.Welcome(envelope, announcement, now);
                 break;
             case AnnouncementOutcome.FormsCluster:
                 HandleLogEvents(now);

@@ -42,7 +42,7 @@ public sealed partial class ServerNode
             ?? new RaftNode(
                 _options.Raft with { Self = _self.Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
         _self.Start(raft, now);
-        _told = Told.Of(raft);
+        _changes.Start();
         _members.Start(now);
     }
 

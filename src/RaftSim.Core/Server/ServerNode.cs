@@ -16,6 +16,8 @@ public sealed partial class ServerNode
     private const ulong RaftStream = 2;
 
     private readonly ServerOptions _options;
+    private readonly Leadership _leadership;
+    private readonly StatusChanges _changes;
     private readonly Compatibility _compatibility;
     private readonly Discovery _discovery;
     private readonly MessageGate _gate;
@@ -34,7 +36,6 @@ public sealed partial class ServerNode
     private readonly IApplyStage _apply;
     private readonly Prng _prng;
     private readonly Identities _identities;
-    private readonly AutopilotDriver _autopilot;
     private readonly IConsensusEngine? _engine;
 
     /// <summary>
@@ -83,9 +84,6 @@ public sealed partial class ServerNode
         _identities = new Identities(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, _identities.FirstRound);
         _outbox = new ServerOutbox(_self, _members, transport);
-        _view = new AutopilotView(options, _members.Table, _members.Detector, _members.Names);
-        _autopilot = new AutopilotDriver(
-            options.AutopilotStateInterval, options.AutopilotReconcileInterval, new AutopilotPromoter(), _identities.FirstRound);
         _departure = new Departure(_self, _events);
         _callers = new Callers(_events, _outbox, _departure);
         _shutdown = new Shutdown(_self, _events, _callers, _departure);
@@ -97,6 +95,9 @@ public sealed partial class ServerNode
         _discovery = new Discovery(_self, _events, _identities, _members, _outbox, _log, _departure, _compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Strays, _discovery.Twins);
         _snapshots = new Snapshots(_self, _events, _identities, _outbox, _callers, _shutdown, _log, _applier, apply, disk);
+        _leadership = new Leadership(
+            _self, _events, _identities, _members, _outbox, _callers, _reports, _applier, _compatibility, _discovery);
+        _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
         _log.Open();
     }
 
@@ -124,7 +125,7 @@ public sealed partial class ServerNode
     public ClusterState State => _applier.State;
 
     /// <summary>On the leader: the autopilot's latest state; <see langword="null"/> elsewhere and before the first one.</summary>
-    public AutopilotState? AutopilotState => _autopilot.State;
+    public AutopilotState? AutopilotState => _leadership.Autopilot.State;
 
     /// <summary>
     /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer
@@ -144,8 +145,7 @@ public sealed partial class ServerNode
 
             MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _discovery.NextDeadline), _log.NextDeadline);
             next = MonoTime.Min(next, _shutdown.NextDeadline);
-            next = MonoTime.Min(next, MonoTime.Min(_snapshots.NextDeadline, _abandonRestoreAt));
-            next = _autopilot.IsRunning ? MonoTime.Min(next, _autopilot.NextDeadline) : next;
+            next = MonoTime.Min(next, MonoTime.Min(_snapshots.NextDeadline, _leadership.NextDeadline));
             return _callers.Pending.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
         }
     }
@@ -208,10 +208,11 @@ public sealed partial class ServerNode
     /// <param name="origin">The corrected wall clock at <see cref="MonoTime"/> 0.</param>
     public void SetWallClock(WallTime origin)
     {
-        Duration correction = _self.SetWallClock(origin);
-        _autopilot.CorrectWallClock(correction);
-        _history.CorrectWallClock(correction);
+        _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
     }
+
+    /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
+    internal AutopilotState? AutopilotStateAt(MonoTime now) => _leadership.Autopilot.StateAt(now);
 
     private void Take(in ServerInput input, MonoTime now)
     {
@@ -240,7 +241,7 @@ public sealed partial class ServerNode
                 _shutdown.Begin(now);
                 break;
             case ServerInputKind.Refused:
-                TakeRefusal(new ServerAddress((string)input.Body!), now);
+                _members.NoteRefusedConnection(new ServerAddress((string)input.Body!), now);
                 break;
             case ServerInputKind.None:
                 break;

@@ -130,6 +130,15 @@ internal sealed class MemberDirectory
     /// <summary>Lets the consensus know whether this server may campaign at its address.</summary>
     public void JudgeOwnPlace(MonoTime now) => _self.Raft.IsDisplaced = !Places.MayCampaign(OwnEntry, now, IsLongLeaderless(now));
 
+    /// <summary>Records that no process listens at an address. If the leader was there, an election can begin at once.</summary>
+    public void NoteRefusedConnection(ServerAddress address, MonoTime now)
+    {
+        if (_self.BuiltIn is { Leader: { IsNone: false } leader } raft && AddressOf(leader) == address)
+        {
+            raft.NoteStopped(leader, now);
+        }
+    }
+
     /// <summary>Records where the leader is, if the message is from the leader.</summary>
     public void NoteLeaderPlace(in Envelope envelope, in RaftMessage message)
     {

@@ -1,0 +1,170 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Admits servers to the cluster, on the leader: listed servers, former members, and others that ask.</summary>
+internal sealed class Admission(
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state, Compatibility compatibility,
+    Discovery discovery, ConfigurationChanges changes, Removals removals)
+{
+    private const int NameLengthMax = 256;
+
+    /// <summary>
+    /// Admits a server that is not in the configuration, as a non-voter. A configured server with its address, id or name is
+    /// its former self and is removed first, unless that one still answers.
+    /// </summary>
+    public bool TryAdmit(in Envelope envelope, Announcement announcement, bool isReady, MonoTime now)
+    {
+        bool asks = announcement.Intent == JoinIntent.Asks;
+        if (asks && compatibility.DifferenceFrom(envelope, announcement) is { } difference)
+        {
+            events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not let in", envelope.From);
+            return false;
+        }
+
+        if (!isReady || self.Raft.Role != RaftRole.Leader)
+        {
+            return false;
+        }
+
+        string who = $"{announcement.Name} at {envelope.FromAddress}";
+        bool isKnown = IsKnown(envelope);
+        if (!(isKnown || asks) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
+        {
+            Reject(envelope, announcement, ReasonCode.NotListed,
+                $"{who} of region {announcement.Region} is not one of the listed servers: it is not let in");
+            return false;
+        }
+
+        if (!isKnown && !MayJoinUnlisted(envelope, announcement, who, now))
+        {
+            return false;
+        }
+
+        if (removals.FindFormerSelf(envelope, announcement, now) is { } former)
+        {
+            if (!removals.TryReplace(former, envelope, who, now))
+            {
+                RejectBeside(former, envelope, announcement, who);
+            }
+
+            return false;
+        }
+
+        Member? member = members.SenderOf(envelope);
+        if (member is not null && !members.Detector.MayJoin(member, now))
+        {
+            // The server's answer lets it join with its next announcement. No round of autopilot has the number 0.
+            outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
+            return false;
+        }
+
+        if (!self.HasNonVoters && member is not null && !IsStable(member, now))
+        {
+            return false;
+        }
+
+        ConfigurationChange add = new(
+            ConfigurationChangeKind.AddNonVoter, envelope.From, envelope.FromAddress, envelope.FromDisk)
+        {
+            JoinedAs = isKnown ? "" : announcement.MemberName,
+        };
+        string text = self.HasNonVoters ? $"{who} is added as a non-voter" : $"{who} is added";
+        bool isAdded = changes.TryPropose(add, envelope.From, now, new(EventAction.AddServer, EventPhase.Issued), text);
+        if (isAdded)
+        {
+            members.Heard(envelope, now).AdmittedAt = now;
+        }
+
+        return isAdded;
+    }
+
+    // A server that votes as soon as it is added must have been stable before.
+    private bool IsStable(Member member, MonoTime now) =>
+        now - member.SteadySince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+
+    // Refuses an unlisted server while a member runs an older release. Such a member would drop from the configuration
+    // what distinguishes a server that joined by request from a listed one.
+    private bool MayJoinUnlisted(in Envelope envelope, Announcement announcement, string who, MonoTime now)
+    {
+        if (announcement.Name.Length is 0 or > NameLengthMax)
+        {
+            Reject(envelope, announcement, ReasonCode.None, $"the name of {who} must have 1 to {NameLengthMax} letters");
+            return false;
+        }
+
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            Announcement? known = members.Find(server)?.Announcement;
+            if (server.Id == self.Id || (known is null && !members.IsAlive(server, now)))
+            {
+                continue;
+            }
+
+            if (known is null)
+            {
+                // The server will announce itself to this leader within an interval.
+                return false;
+            }
+
+            if (known.Intent == JoinIntent.Unknown)
+            {
+                Reject(envelope, announcement, ReasonCode.OlderRelease,
+                    $"{who} is not listed, and {members.Display(server.Id)} runs an older release, "
+                    + "which admits only listed servers");
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    // Whether a server is listed or was in the configuration before. A former member may return at any address.
+    private bool IsKnown(in Envelope envelope)
+    {
+        Configuration configuration = self.Raft.Configuration;
+        return members.IsListed(envelope.FromAddress)
+            || (configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
+            || configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
+    }
+
+    // Rejects a server whose former self still answers.
+    private void RejectBeside(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string who)
+    {
+        ReasonCode overlap = Removals.Overlap(server, envelope);
+        bool isSameFolder = overlap == ReasonCode.NewAddress;
+        ServerAddress place = members.AddressOf(server);
+        if (overlap == ReasonCode.SameName)
+        {
+            Reject(envelope, announcement, ReasonCode.SameName,
+                $"{who} is not let in: the name {announcement.Name} belongs to the running server at {place}");
+        }
+        else if (isSameFolder && HasAnsweredBeside(server, place, envelope))
+        {
+            discovery.Twins.ReportCopy(server.Id, place, envelope.FromAddress);
+            Announcer announcer = discovery.Announcer;
+            announcer.Announce(envelope.FromAddress, announcer.Describe(envelope.FromAddress) with { TwinAt = place });
+        }
+        else
+        {
+            Reject(envelope, announcement, ReasonCode.FormerSelfAnswers, isSameFolder
+                ? $"{who} is let in when it has been silent at {place} for {self.Options.FailureTimeout}"
+                : $"{who} is not let in while {members.Display(server.Id)} answers under its id or address");
+        }
+    }
+
+    // Whether the configured server has answered while the other process with its data folder was heard from, too.
+    private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
+        members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt
+            > members.SenderOf(envelope)?.SteadySince;
+
+    // Reports the rejection here, and to the server if it has asked for an answer.
+    private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
+    {
+        events.RefuseOnce(EventAction.AddServer, reason, text, envelope.From);
+        if (announcement.WantsAnswer)
+        {
+            discovery.Announcer.Answer(envelope, announcement, text);
+        }
+    }
+}

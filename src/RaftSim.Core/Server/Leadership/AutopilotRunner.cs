@@ -1,0 +1,163 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Runs the autopilot of a leader: asks for stats, reports its events and carries out its actions.</summary>
+internal sealed class AutopilotRunner(
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports, LeaderAutopilot autopilot,
+    ConfigurationChanges changes, Removals removals)
+{
+    // The number of the action under way; 0 for none. Its index is 0 for a transfer of leadership.
+    private ulong _actionId;
+    private LogIndex _actionIndex;
+    private Term _actionTerm;
+
+    // The index of the entry that admits a server, until that entry is committed; 0 for none.
+    private LogIndex _admission;
+
+    public MonoTime NextDeadline => autopilot.Driver.IsRunning ? autopilot.Driver.NextDeadline : MonoTime.Never;
+
+    /// <summary>Stops autopilot, because the term has ended.</summary>
+    public void Stop()
+    {
+        autopilot.Stop();
+        (_actionId, _admission) = (0, LogIndex.Zero);
+    }
+
+    /// <summary>Records that the latest configuration admits a server.</summary>
+    public void NoteAdmission() => _admission = self.Raft.ConfigurationIndex;
+
+    /// <summary>Does what is due. Returns whether an action was begun.</summary>
+    public bool Run(MonoTime now)
+    {
+        if (!autopilot.Driver.IsRunning)
+        {
+            return false;
+        }
+
+        SettleAction(now);
+        PruneAfterAdmission(now);
+        if (now >= autopilot.Driver.NextDeadline)
+        {
+            ReportSilence(now);
+            autopilot.Driver.Tick(autopilot.Gather(now), now);
+        }
+
+        bool acted = false;
+        while (autopilot.Driver.TryTakeReady(out AutopilotReady ready))
+        {
+            foreach (AutopilotEvent autopilotEvent in ready.Events)
+            {
+                ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
+                    ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
+                events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server);
+                autopilot.Remember(autopilotEvent, now);
+            }
+
+            if (ready.StatsFrom.Count > 0)
+            {
+                members.Roster.Update(reports.ListMembers(self.Raft.Status, now).Select(static server => server.Member), now);
+            }
+
+            foreach (ServerId server in ready.StatsFrom)
+            {
+                AskStats(server, ready.StatsRound);
+            }
+
+            if (ready.Action is not null)
+            {
+                acted = true;
+                Act(ready.Action, now);
+            }
+        }
+
+        return acted;
+    }
+
+    private static ConfigurationChange ChangeOfVote(ConfigurationChangeKind kind, AutopilotAction action) =>
+        new(kind, action.Server) { MayReturn = true };
+
+    private void AskStats(ServerId id, ulong round)
+    {
+        if (self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
+        {
+            StatsRequest request = new(round) { Roster = members.Roster.PartFor(id) };
+            outbox.Send(server, Lane.Datagram, ServerMessage.Of(request));
+        }
+    }
+
+    private void Act(AutopilotAction action, MonoTime now)
+    {
+        ProposeOutcome outcome = action.Kind switch
+        {
+            AutopilotActionKind.Promote => changes.Propose(ChangeOfVote(ConfigurationChangeKind.Promote, action), now),
+            AutopilotActionKind.Demote => changes.Propose(ChangeOfVote(ConfigurationChangeKind.Demote, action), now),
+            AutopilotActionKind.RemoveStale or AutopilotActionKind.RemoveFailed => removals.RemoveDead(action.Server, now),
+            _ => self.Raft.TransferLeadership(action.Server, now),
+        };
+        if (outcome.IsAccepted)
+        {
+            _actionId = action.Id;
+            _actionIndex = outcome.First;
+            _actionTerm = outcome.Term;
+        }
+        else
+        {
+            bool isDone = outcome.Result == ProposeResult.NoChange;
+            autopilot.Driver.ActionCompleted(action.Id, isDone, ProposeTexts.Of(outcome.Result), now);
+        }
+    }
+
+    // An action has ended when the entry at its index is committed. If that entry has the action's term, it is the
+    // action's own, because no other leader writes entries of that term. A transfer has no entry: if it is over and
+    // this server still leads, it has failed.
+    private void SettleAction(MonoTime now)
+    {
+        if (_actionId != 0 && _actionIndex == LogIndex.Zero)
+        {
+            if (self.Raft.TransferTarget.IsNone)
+            {
+                ulong failed = _actionId;
+                _actionId = 0;
+                autopilot.Driver.ActionCompleted(failed, false, ProposeTexts.TransferTimedOut, now);
+            }
+        }
+        else if (_actionId != 0 && self.Raft.Commit >= _actionIndex)
+        {
+            ulong done = _actionId;
+            _actionId = 0;
+            autopilot.Driver.ActionCompleted(done, self.Raft.IsOfTerm(_actionIndex, _actionTerm), "", now);
+        }
+    }
+
+    // Source: raft-autopilot, AddServer: a new server may replace a dead one. The prune waits until the addition is
+    // committed, because only one change can be pending.
+    private void PruneAfterAdmission(MonoTime now)
+    {
+        if (_admission != LogIndex.Zero && self.Raft.Commit >= _admission)
+        {
+            _admission = LogIndex.Zero;
+            autopilot.Driver.RequestPrune(now);
+        }
+    }
+
+    private void ReportSilence(MonoTime now)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            switch (members.Detector.TakeChange(server, now))
+            {
+                case true:
+                    events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done),
+                        $"{members.Display(server.Id)} answers again", server.Id);
+                    break;
+                case false:
+                    events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
+                        $"{members.Display(server.Id)} was not heard for {self.Options.FailureTimeout}: it counts as failed",
+                            server.Id);
+                    break;
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Holds the autopilot of a leader: gathers its inputs, and answers questions about its state. <see cref="AutopilotRunner"/>
+/// carries out its actions.
+/// </summary>
+internal sealed class LeaderAutopilot(
+    ThisServer self, Identities identities, MemberDirectory members, StatusReports reports, ClusterState state)
+{
+    private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
+    private readonly AutopilotHistory _history = new();
+
+    public AutopilotDriver Driver { get; } = new(
+        self.Options.AutopilotStateInterval, self.Options.AutopilotReconcileInterval, new AutopilotPromoter(),
+        identities.FirstRound);
+
+    /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
+    public AutopilotState? State => Driver.State;
+
+    // Switches off the settings that need servers without a vote, if the engine does not support such servers.
+    private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
+        ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
+        : state.Autopilot;
+
+    /// <summary>Stops autopilot and forgets its history, because the term has ended.</summary>
+    public void Stop()
+    {
+        Driver.Stop();
+        _history.Clear();
+    }
+
+    /// <summary>Corrects all recorded times after the wall clock was set.</summary>
+    public void CorrectWallClock(Duration correction)
+    {
+        Driver.CorrectWallClock(correction);
+        _history.CorrectWallClock(correction);
+    }
+
+    /// <summary>Returns the current inputs of autopilot.</summary>
+    public AutopilotInputs Gather(MonoTime now)
+    {
+        RaftStatus status = self.Raft.Status;
+        LogPosition last = new(status.LastIndex, status.LastTerm);
+        return _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
+    }
+
+    /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
+    public AutopilotState? StateAt(MonoTime now) => Driver.IsRunning ? Driver.StateBy(Gather(now)) : null;
+
+    /// <summary>Handles a server's answer to the request for stats.</summary>
+    public void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
+    {
+        members.SenderOf(envelope)!.IsDiskFull = reply.IsDiskFull;
+
+        // A report counts only if it comes from the configured data folder and place. The former self of a wiped server
+        // must not look healthy because of what its successor reports, nor an original because of its copy.
+        bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
+            && server.Disk == envelope.FromDisk && members.Places.IsAt(server, envelope.FromAddress);
+        if (isMember && Driver.IsRunning)
+        {
+            members.Roster.Acknowledge(envelope.From, reply.RosterVersion);
+            Driver.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
+        }
+    }
+
+    /// <summary>
+    /// Adds an event to the history. The name is stored now, because the server can no longer be named after it is removed
+    /// and forgotten.
+    /// </summary>
+    public void Remember(AutopilotEvent told, MonoTime now)
+    {
+        string name = told.Server.IsNone ? "" : members.Names.At(members.AddressOf(told.Server));
+        _history.Add(new(self.WallTimeAt(now), told.Kind, told.Server, name, told.Text));
+    }
+
+    /// <summary>Explains the current situation.</summary>
+    public AutopilotExplanationReply Explain(MonoTime now)
+    {
+        AutopilotExplanation explanation = Driver.Explain(Gather(now), now);
+        return new(explanation with
+        {
+            Problem = ProblemOf(explanation),
+            Servers = [.. explanation.Servers.Select(server => reports.IsDiskFull(server.Id)
+                ? server with { HealthReason = $"{server.HealthReason}; its disk is full" }
+                : server)],
+            Events = _history.Events,
+        });
+    }
+
+    private string ProblemOf(AutopilotExplanation explanation)
+    {
+        List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
+        if (!self.HasNonVoters && state.Autopilot is { } settings)
+        {
+            const string NoEffect = "has no effect: the engine has no servers without a vote";
+            problems.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
+            problems.AddRange(settings.EnableCustomUpgrades ? [$"{nameof(settings.EnableCustomUpgrades)} {NoEffect}"] : []);
+        }
+
+        return string.Join("; ", problems);
+    }
+}

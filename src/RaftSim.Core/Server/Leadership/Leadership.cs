@@ -1,0 +1,141 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Begins and ends the terms in which this server leads, and does what only a leader does.</summary>
+internal sealed class Leadership
+{
+    private readonly ThisServer _self;
+    private readonly Identities _identities;
+    private readonly MemberDirectory _members;
+    private readonly ClusterState _state;
+    private readonly ConfigurationChanges _configuration;
+    private readonly Admission _admission;
+    private readonly AutopilotRunner _runner;
+    private bool _isReady;
+    private bool _isInitializing;
+
+    public Leadership(
+        ThisServer self, Reporter events, Identities identities, MemberDirectory members, ServerOutbox outbox, Callers callers,
+        StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery)
+    {
+        _self = self;
+        _identities = identities;
+        _members = members;
+        _state = applier.State;
+        Autopilot = new LeaderAutopilot(self, identities, members, reports, _state);
+        _configuration = new ConfigurationChanges(self, events, members, Autopilot);
+        Removals = new Removals(self, members, callers, _configuration);
+        _admission = new Admission(self, events, members, outbox, _state, compatibility, discovery, _configuration, Removals);
+        _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
+        Transfers = new Transfers(self, members, callers);
+        Proposer = new Proposer(self, callers, _state, compatibility);
+        RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
+    }
+
+    public LeaderAutopilot Autopilot { get; }
+
+    public Removals Removals { get; }
+
+    public Transfers Transfers { get; }
+
+    public Proposer Proposer { get; }
+
+    public RestoreSteps RestoreSteps { get; }
+
+    /// <summary>The term that this server led at the last call of <see cref="TryChangeTerm"/>, if any.</summary>
+    public Term? Term { get; private set; }
+
+    public MonoTime NextDeadline => MonoTime.Min(_runner.NextDeadline, RestoreSteps.NextDeadline);
+
+    /// <summary>Returns whether this server has begun or ceased to lead, or leads another term, and follows that.</summary>
+    public bool TryChangeTerm(MonoTime now)
+    {
+        Term? leads = _self.Raft.Role == RaftRole.Leader ? _self.Raft.Term : null;
+        if (leads == Term)
+        {
+            return false;
+        }
+
+        _runner.Stop();
+        RestoreSteps.Stop();
+        (Term, _isReady, _isInitializing) = (leads, false, false);
+        if (leads is not null)
+        {
+            _members.BeginTerm(now);
+            Proposer.ClusterTimeAt(now);
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns true once in a term: when an entry of it is committed, and everything before that is applied.</summary>
+    public bool TryBecomeReady(MonoTime now)
+    {
+        if (_isReady || !_self.Raft.HasCommittedThisTerm)
+        {
+            return false;
+        }
+
+        _isReady = true;
+
+        // Only now is the time that others have led known completely. From here on, this server adds its own.
+        Proposer.ClusterTimeAt(now);
+        return true;
+    }
+
+    /// <summary>Does what is due on a leader. Returns whether that may have produced new output of the consensus.</summary>
+    public bool Act(MonoTime now)
+    {
+        bool acted = false;
+        if (_isReady && _state.Autopilot is null && !_isInitializing)
+        {
+            acted = _isInitializing = ProposeFirstSettings(now);
+        }
+
+        if (_isReady && _state.Autopilot is not null && !Autopilot.Driver.IsRunning)
+        {
+            Autopilot.Driver.Start(now);
+        }
+
+        acted |= RestoreSteps.AbandonIfIdle(now);
+        acted |= _isReady && CorrectAddresses(now);
+        return _runner.Run(now) || acted;
+    }
+
+    /// <summary>Handles the announcement of a server that is not in the configuration, or not at its address.</summary>
+    public void Welcome(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        if (_admission.TryAdmit(envelope, announcement, _isReady, now))
+        {
+            _runner.NoteAdmission();
+        }
+    }
+
+    private bool ProposeFirstSettings(MonoTime now)
+    {
+        InitializeAutopilotCommand first = new(_self.Options.InitialAutopilot)
+        {
+            Id = _identities.NextCommand(_self.Id),
+            Time = _self.WallTimeAt(now),
+        };
+        return Proposer.TryProposeOwn(first, now);
+    }
+
+    // Corrects the configuration for all moved servers at once. If only the first one were corrected, the others would
+    // no longer be a majority that has moved. The last one has the failure timeout to arrive.
+    private bool CorrectAddresses(MonoTime now)
+    {
+        if (_members.Places.IsAtOwnAddress && !_members.Places.HasMoves)
+        {
+            return false;
+        }
+
+        IReadOnlyList<ServerMove> moves =
+            _members.Places.Corrections(now, now - _members.LeadsSince >= _self.Options.FailureTimeout);
+        return moves.Count > 0 && (Removals.TryDispossess(moves, now) || _configuration.TryPropose(
+            new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
+            default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),
+            $"new addresses: {string.Join(", ", moves.Select(move => $"{_members.Display(move.Server)} at {move.Address}"))}"));
+    }
+}

@@ -1,0 +1,34 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Finds the server that an operator names by id or by address.</summary>
+internal static class NamedServer
+{
+    /// <summary>Searches by id if there is one, otherwise by address.</summary>
+    public static bool TryFind(
+        Configuration configuration, string? id, string? address, out ConfiguredServer found)
+    {
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            bool isMeant = id is null
+                ? server.Address.IsSameAs(new ServerAddress(address ?? ""))
+                : string.Equals(server.Id.Value, id, StringComparison.Ordinal);
+            if (isMeant)
+            {
+                found = server;
+                return true;
+            }
+        }
+
+        found = default;
+        return false;
+    }
+
+    /// <summary>Returns the answer for a server that was not found.</summary>
+    public static ErrorReply NotFound(string? id, string? address)
+    {
+        string what = id is null ? $"address {GoText.Quote(address ?? "")}" : $"id {GoText.Quote(id)}";
+        return new ErrorReply(ServerErrorKind.NotFound, $"{what} was not found in the Raft configuration");
+    }
+}

@@ -1,0 +1,28 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Says in words why the consensus did not do what it was asked for.</summary>
+internal static class ProposeTexts
+{
+    /// <summary>The target of a transfer was not elected in time.</summary>
+    public const string TransferTimedOut = "leadership transfer timeout";
+
+    /// <summary>Returns the reason for a result.</summary>
+    public static string Of(ProposeResult result) => result switch
+    {
+        ProposeResult.NotLeader => "node is not the leader",
+        ProposeResult.NoCommitThisTerm => "the leader has not committed an entry of its term yet",
+        ProposeResult.ChangePending => "another configuration change is not committed yet",
+        ProposeResult.NotCaughtUp => "the server has not caught up with the log yet",
+        ProposeResult.LastVoter => "need at least one voter in configuration",
+        ProposeResult.UnknownServer => "the server is not in the configuration",
+        ProposeResult.AlreadyPresent => "the id or the address belongs to another server of the configuration",
+        ProposeResult.Busy => "too many commands wait to be committed",
+        ProposeResult.TransferInProgress => "leadership is being transferred",
+        ProposeResult.TargetNonVoter => "the target has no vote",
+        ProposeResult.NoSuccessor => "no other voter is in contact",
+        ProposeResult.NotSupported => "the engine has no such change",
+        _ => result.ToString(),
+    };
+}

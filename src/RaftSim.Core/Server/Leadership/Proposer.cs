@@ -1,0 +1,84 @@
+using RaftSim.Raft;
+using RaftSim.Wire;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Appends commands to the leader's log. Those of client sessions carry the cluster time (dissertation §6.3). The sessions
+/// themselves are in the apply stage: <see cref="SessionMachine"/>.
+/// </summary>
+internal sealed class Proposer(ThisServer self, Callers callers, ClusterState state, Compatibility compatibility)
+{
+    // The latest cluster time, when it was determined, and the term that this server leads and for which it is valid.
+    private Duration _clusterTime;
+    private MonoTime _clusterTimeAt;
+    private Term _clusterTimeIn;
+
+    /// <summary>Proposes the command of a caller. If the consensus cannot accept it yet, the request waits.</summary>
+    public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
+    {
+        // Every command of a caller enters the log here, whatever was checked before.
+        if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
+        {
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
+            return;
+        }
+
+        ProposeOutcome outcome = self.Raft.Propose([new Proposal(bytes)], now);
+        switch (outcome.Result)
+        {
+            case ProposeResult.Accepted:
+                callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                break;
+            case ProposeResult.Busy:
+                callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands wait to be committed"));
+                break;
+            default:
+                pending.Obstacle = null;
+                break;
+        }
+    }
+
+    /// <summary>Proposes the command for a request that concerns a client session.</summary>
+    public void ProposeInSession(PendingRequest pending, MonoTime now)
+    {
+        Duration time = ClusterTimeAt(now);
+        (SessionUse use, ReadOnlyMemory<byte> payload) = pending.Request switch
+        {
+            OpenSessionRequest open => (new SessionUse(SessionVerb.Open, default, open.Lifetime, time), default),
+            KeepSessionRequest keep => (Of(SessionVerb.Keep, new SessionNumber(keep.Session, 0, keep.OldestOpen)), default),
+            CloseSessionRequest close => (Of(SessionVerb.Close, new SessionNumber(close.Session, 0, 0)), default),
+            ProposeRequest { Session: { } command } propose => (Of(SessionVerb.Propose, command), propose.Payload),
+            _ => throw new InvariantException($"{pending.Request.GetType().Name} concerns no session"),
+        };
+        Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
+
+        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
+        {
+            ForgetsGaps = verb == SessionVerb.Propose && !compatibility.IsKnownToAll(ClusterCommand.SessionGapsLevel),
+        };
+    }
+
+    /// <summary>Proposes a command of this server itself. Returns whether it was accepted.</summary>
+    public bool TryProposeOwn(ClusterCommand command, MonoTime now) =>
+        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command))], now).IsAccepted;
+
+    /// <summary>
+    /// Continues from the committed cluster time by this leader's clock. Until this leader is ready, the result may be too
+    /// low.
+    /// </summary>
+    public Duration ClusterTimeAt(MonoTime now)
+    {
+        if (self.Raft.Term != _clusterTimeIn)
+        {
+            // The server has just become the leader. The time without a leader does not count. The first command may
+            // come in the very step in which this server was elected.
+            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (self.Raft.Term, state.ClusterTime, now);
+        }
+
+        Duration time = _clusterTime + (now - _clusterTimeAt);
+        _clusterTime = state.ClusterTime > time ? state.ClusterTime : time;
+        _clusterTimeAt = now;
+        return _clusterTime;
+    }
+}

@@ -1,0 +1,198 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+// A server leaves the Raft configuration for one of four reasons, and only through this class:
+//
+// 1. An operator asks for it, or the server itself leaves (Remove). A voter goes only if a majority of the remaining voters
+//    has answered since the request. With "only if failed", the server must be silent for an election timeout after the
+//    request, or count as failed already.
+// 2. It has failed, and autopilot cleans up (RemoveDead). A server has failed when it has not answered the leader for the
+//    failure timeout. With CleanupDeadServers, the next round removes failed non-voters, then failed voters while MinQuorum
+//    voters remain, and fewer than half of the voters in one round. Redundancy zones and upgrades may spare a server.
+//    AutopilotEngine.PruneDeadServers does this arithmetic.
+// 3. It has failed, and a server with its id, address or name asks for admission (TryReplace).
+// 4. It has failed, and another member has moved to its address (TryDispossess).
+//
+// The first is for good. After the others the server is remembered as absent, and is admitted again when it returns.
+
+/// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
+internal sealed class Removals(ThisServer self, MemberDirectory members, Callers callers, ConfigurationChanges changes)
+{
+    /// <summary>Carries out a request to remove a server, lets it wait, or refuses it.</summary>
+    public void Remove(PendingRequest pending, RemoveServerRequest request, MonoTime now)
+    {
+        if (!NamedServer.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer server))
+        {
+            // Until its removal is committed, the server is still a member: another leader may have it in its configuration.
+            if (NamedServer.TryFind(self.Raft.SettledConfiguration, request.Id, request.Address, out _))
+            {
+                pending.Obstacle = ProposeTexts.Of(ProposeResult.ChangePending);
+                return;
+            }
+
+            // An operator gives up a server that autopilot has removed.
+            if (request.Id is { Length: > 0 } id && self.Raft.Configuration.FindAbsent(new(id)) is not null)
+            {
+                RemoveForGood(pending, new ServerId(id), now);
+                return;
+            }
+
+            callers.Complete(pending, NamedServer.NotFound(request.Id, request.Address));
+        }
+        else if (WhyMajorityIsLost(pending, server) is { } reason)
+        {
+            pending.Obstacle = reason;
+        }
+        else if (!request.OnlyFailed || HasFailed(pending, server, now))
+        {
+            RemoveForGood(pending, server.Id, now);
+        }
+    }
+
+    /// <summary>Removes a server that autopilot has chosen.</summary>
+    public ProposeOutcome RemoveDead(ServerId server, MonoTime now) => changes.Propose(ForNow(server), now);
+
+    /// <summary>
+    /// Returns the configured server that has the id, the address or the name of another one. If there are several, one that
+    /// is alive prevents the admission, so the others must not be removed for it.
+    /// </summary>
+    public ConfiguredServer? FindFormerSelf(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        ConfiguredServer? former = null;
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            bool isSame = server.Id == envelope.From || server.Address.IsSameAs(envelope.FromAddress)
+                || string.Equals(members.NameOf(server), announcement.MemberName, StringComparison.Ordinal);
+            if (isSame && (former is null || members.IsAlive(server, now)))
+            {
+                former = server;
+            }
+        }
+
+        return former;
+    }
+
+    /// <summary>
+    /// Removes the former self of a server that asks for admission, which <paramref name="newcomer"/> describes. Returns false if
+    /// the former self is alive, and so stays.
+    /// </summary>
+    public bool TryReplace(in ConfiguredServer server, in Envelope envelope, string newcomer, MonoTime now)
+    {
+        if (members.IsAlive(server, now))
+        {
+            return false;
+        }
+
+        ReasonCode reason = Overlap(server, envelope);
+        string text = reason == ReasonCode.NewAddress
+            ? $"{server.Id} is removed at {server.Address}: it returns as {newcomer}"
+            : $"{server.Id} is removed: {newcomer} comes in its place with another data folder";
+        changes.TryPropose(
+            ForNow(server.Id), envelope.From, now, new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
+        return true;
+    }
+
+    /// <summary>Returns what the sender of a message shares with its former self.</summary>
+    public static ReasonCode Overlap(in ConfiguredServer former, in Envelope envelope)
+    {
+        if (former.Id == envelope.From)
+        {
+            return former.Disk == envelope.FromDisk ? ReasonCode.NewAddress : ReasonCode.SameIdNewFolder;
+        }
+
+        return former.Address.IsSameAs(envelope.FromAddress) ? ReasonCode.SameAddress : ReasonCode.SameName;
+    }
+
+    /// <summary>
+    /// Removes a server that has not come back if its address now belongs to another one. It would otherwise keep the new
+    /// addresses of all others out of the configuration. When it returns, it is added again.
+    /// </summary>
+    public bool TryDispossess(IReadOnlyList<ServerMove> moves, MonoTime now)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            ServerMove there = moves.FirstOrDefault(move => move.Address.IsSameAs(server.Address));
+            if (!there.Server.IsNone && !members.IsAlive(server, now) && moves.All(move => move.Server != server.Id))
+            {
+                return changes.TryPropose(
+                    ForNow(server.Id), server.Id, now,
+                    new(EventAction.ReplaceServer, EventPhase.Issued, ReasonCode.SameAddress),
+                    $"{server.Id} is removed: {there.Server} has moved to its address, {server.Address}");
+            }
+        }
+
+        return false;
+    }
+
+    private static ConfigurationChange ForNow(ServerId server) =>
+        new(ConfigurationChangeKind.Remove, server) { MayReturn = true };
+
+    private void RemoveForGood(PendingRequest pending, ServerId server, MonoTime now)
+    {
+        ProposeOutcome outcome = changes.Propose(new(ConfigurationChangeKind.Remove, server), now, isWanted: true);
+        switch (outcome.Result)
+        {
+            case ProposeResult.Accepted:
+                callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                break;
+            case ProposeResult.ChangePending or ProposeResult.NoCommitThisTerm or ProposeResult.NotLeader
+                or ProposeResult.TransferInProgress:
+                // The request waits, because nothing was done, and the change may be possible in a moment.
+                pending.Obstacle = outcome.Result == ProposeResult.NotLeader ? null : ProposeTexts.Of(outcome.Result);
+                break;
+            case ProposeResult.NoChange:
+                callers.Complete(pending, new DoneReply());
+                break;
+            default:
+                callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, ProposeTexts.Of(outcome.Result)));
+                break;
+        }
+    }
+
+    // The removal of a live voter could not be committed, and nothing after it, if too few of the others answer. One that
+    // answered before the request may have stopped since. Returns null if enough do.
+    private string? WhyMajorityIsLost(PendingRequest pending, in ConfiguredServer removed)
+    {
+        Configuration configuration = self.Raft.Configuration;
+        int voters = configuration.VoterCount - 1;
+        if (removed.Suffrage != Suffrage.Voter || voters == 0)
+        {
+            return null;
+        }
+
+        int alive = removed.Id != self.Id && configuration.IsVoter(self.Id) ? 1 : 0;
+        foreach (ProgressStatus other in self.Raft.GetProgress())
+        {
+            bool isAlive = other.LastContact is { } answered && answered > AskedAt(pending);
+            alive += isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server) ? 1 : 0;
+        }
+
+        return alive >= AutopilotEngine.Quorum(voters)
+            ? null
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"only {alive} of the {voters} voters left would be alive, no majority: first start or remove the failed ones");
+    }
+
+    // An operator knows earlier than the failure timeout that a server has failed. So the server only has to be silent
+    // from the request on.
+    private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
+    {
+        string alive = $"{members.Display(server.Id)} is alive, and only a failed server can be forced to leave: stop it first";
+        MonoTime askedAt = AskedAt(pending);
+        MonoTime? answeredAt = members.Table.Find(server.Id, server.Disk, members.AddressOf(server))?.AnsweredAt;
+        if (server.Id == self.Id || answeredAt > askedAt)
+        {
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
+            return false;
+        }
+
+        pending.Obstacle = alive;
+        return now - askedAt >= self.Options.ElectionTimeout || !members.IsAlive(server, now);
+    }
+
+    private MonoTime AskedAt(PendingRequest pending) => pending.HoldUntil + (self.Options.RpcHoldTimeout * -1);
+}

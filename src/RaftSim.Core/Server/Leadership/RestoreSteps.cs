@@ -1,0 +1,80 @@
+namespace RaftSim.Server;
+
+// Each step of a restore is a command in the log, and the state changes when the last step is applied. So consensus itself
+// works as always: the state changes on every server at the same index, or on none. What could break, and why it does not:
+// 1. State machine safety, if one server committed a restore and another did not. Only the log decides: the steps, and
+//    the term of each (LogRestore). The leader proposes the commit only after its own state machine has accepted the
+//    whole state, so a server that cannot accept it is defective and stops.
+// 2. A restart or a snapshot in the middle. No server takes a snapshot during a restore, so a server that restarts
+//    applies all steps again. If a restore is not continued, its leader drops it, or the first entry of the next leader
+//    does. So snapshots continue, and with them the compaction of the log.
+// 3. Exactly once: client sessions stay as they are, so a repeated command is not applied again.
+// 4. A server of an older version would stop at such a command. So no restore begins while the cluster has one.
+
+/// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
+internal sealed class RestoreSteps(
+    ThisServer self, Identities identities, Callers callers, RestoreProgress restores, Compatibility compatibility,
+    Proposer proposer)
+{
+    private LogIndex _lastStep;
+
+    /// <summary>When an idle restore is dropped.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Proposes a step, lets the request wait, or refuses it.</summary>
+    public void Propose(PendingRequest pending, RestoreSnapshotRequest request, MonoTime now)
+    {
+        if (request.Step.Verb == RestoreVerb.Begin && compatibility.IsWaitingForVersions(pending))
+        {
+            return;
+        }
+
+        if (request.Step.Verb == RestoreVerb.Commit && !restores.IsVerified(request.Step.Restore, out ErrorReply? refusal))
+        {
+            if (refusal is not null)
+            {
+                callers.Complete(pending, refusal);
+            }
+
+            return;
+        }
+
+        proposer.Propose(pending,
+            new RestoreCommand(request.Step, request.Payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
+    }
+
+    /// <summary>
+    /// Drops an idle restore, on the leader. A caller that has gone away must not prevent the compaction of the log.
+    /// </summary>
+    public bool AbandonIfIdle(MonoTime now)
+    {
+        if (restores.Current is not { } restore)
+        {
+            NextDeadline = MonoTime.Never;
+            return false;
+        }
+
+        if (_lastStep != restore.LastStep || NextDeadline == MonoTime.Never || restores.IsVerifying)
+        {
+            _lastStep = restore.LastStep;
+            NextDeadline = now + StateCopies.OperatorPatience;
+        }
+
+        if (now < NextDeadline)
+        {
+            return false;
+        }
+
+        NextDeadline = now + StateCopies.OperatorPatience;
+        restores.ReportDropped("it paused for too long");
+        RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Name), default)
+        {
+            Id = identities.NextCommand(self.Id),
+            Time = self.WallTimeAt(now),
+        };
+        return proposer.TryProposeOwn(abandon, now);
+    }
+
+    /// <summary>Stops watching the restore, because the term has ended.</summary>
+    public void Stop() => NextDeadline = MonoTime.Never;
+}

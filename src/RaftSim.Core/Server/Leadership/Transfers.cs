@@ -1,0 +1,116 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Transfers leadership at the request of a caller. Source: Nomad, operator/raft/transfer-leadership: three attempts.
+/// </summary>
+internal sealed class Transfers(ThisServer self, MemberDirectory members, Callers callers)
+{
+    private const int AttemptsMax = 3;
+
+    // The transfer under way, if any. The Raft engine handles one at a time.
+    private PendingRequest? _transfer;
+    private ServerId _target;
+    private int _attempts;
+
+    /// <summary>Begins a transfer, lets the request wait, or refuses it.</summary>
+    public void Begin(PendingRequest pending, TransferLeadershipRequest request, MonoTime now)
+    {
+        ServerId? target = null;
+        if (request.Id is not null || request.Address is not null)
+        {
+            if (!NamedServer.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer named))
+            {
+                callers.Complete(pending, NamedServer.NotFound(request.Id, request.Address));
+                return;
+            }
+
+            target = named.Id;
+        }
+
+        if (_transfer is { Stage: PendingStage.Transferring })
+        {
+            pending.Obstacle = ProposeTexts.Of(ProposeResult.TransferInProgress);
+            return;
+        }
+
+        ProposeOutcome outcome = self.Raft.TransferLeadership(target, now);
+        switch (outcome.Result)
+        {
+            case ProposeResult.Accepted:
+                pending.Term = outcome.Term;
+                callers.Pending.MarkUnderWay(pending, PendingStage.Transferring);
+                _transfer = pending;
+                _target = outcome.Server;
+                _attempts = 1;
+                break;
+            case ProposeResult.NoChange:
+                callers.Complete(pending, MovedTo(self.Id));
+                break;
+            case ProposeResult.NotLeader or ProposeResult.TransferInProgress:
+                // The request waits, because nothing was done, and the transfer may be possible in a moment.
+                pending.Obstacle = outcome.Result == ProposeResult.NotLeader ? null : ProposeTexts.Of(outcome.Result);
+                break;
+            default:
+                callers.Complete(pending, Failed(ProposeTexts.Of(outcome.Result)));
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Completes the pending transfer once another server leads. If this server has resumed its work as the leader, the
+    /// transfer is tried again.
+    /// </summary>
+    public void Settle(MonoTime now)
+    {
+        if (_transfer is not { } pending)
+        {
+            return;
+        }
+
+        IConsensus raft = self.Raft;
+        bool stillLeads = raft.Role == RaftRole.Leader && raft.Term == pending.Term;
+        if (pending.Stage != PendingStage.Transferring)
+        {
+            // The caller has already been answered that the outcome is unknown.
+            _transfer = null;
+        }
+        else if (stillLeads && raft.TransferTarget.IsNone)
+        {
+            TryAgain(pending, now);
+        }
+        else if (!stillLeads && !raft.Leader.IsNone)
+        {
+            _transfer = null;
+            callers.Complete(pending, raft.Leader == _target
+                ? MovedTo(raft.Leader)
+                : Failed($"{members.Display(raft.Leader)} was elected instead") with { Reason = ReasonCode.AnotherElected });
+        }
+    }
+
+    private void TryAgain(PendingRequest pending, MonoTime now)
+    {
+        string error = ProposeTexts.TransferTimedOut;
+        if (_attempts < AttemptsMax)
+        {
+            _attempts++;
+            ProposeOutcome outcome = self.Raft.TransferLeadership(_target, now);
+            if (outcome.IsAccepted)
+            {
+                return;
+            }
+
+            error = ProposeTexts.Of(outcome.Result);
+        }
+
+        _transfer = null;
+        callers.Complete(pending, Failed(error));
+    }
+
+    private TransferLeadershipReply MovedTo(ServerId to) => new(self.Id, self.Options.Address, to, members.AddressOf(to));
+
+    private static ErrorReply Failed(string error) => new(
+        ServerErrorKind.Refused,
+        $"failed to transfer leadership in {AttemptsMax} attempts. last error: {error}");
+}

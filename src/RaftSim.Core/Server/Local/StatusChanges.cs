@@ -1,0 +1,89 @@
+using System.Text;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Notices changes of role, term, leader and configuration. It reports them, and lets the other parts follow.</summary>
+internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDirectory members, LeaderAutopilot autopilot)
+{
+    private Reported _reported;
+
+    /// <summary>Begins to watch a consensus that has just started.</summary>
+    public void Start() => _reported = Reported.Of(self.Raft);
+
+    /// <summary>Reports what has changed since the last call.</summary>
+    public void Report(MonoTime now)
+    {
+        if (!_reported.IsTrueOf(self.Raft))
+        {
+            ReportChanges(now);
+        }
+    }
+
+    private void ReportChanges(MonoTime now)
+    {
+        Reported last = _reported;
+        Reported status = Reported.Of(self.Raft);
+        _reported = status;
+        if (status.Role != last.Role || status.Term != last.Term || status.Leader != last.Leader)
+        {
+            EventCode code = status.Role switch
+            {
+                RaftRole.Leader => new(EventAction.Lead, EventPhase.Done),
+                RaftRole.Follower => new(EventAction.Follow, EventPhase.Done),
+                _ => new(EventAction.Campaign, EventPhase.Issued),
+            };
+            events.Raise(ServerEventKind.RoleChanged, code, status.Role switch
+            {
+                RaftRole.Leader => $"{self.Options.Name} leads in term {status.Term}",
+                RaftRole.Candidate => $"{self.Options.Name} asks for votes in term {status.Term}",
+                RaftRole.PreCandidate => $"{self.Options.Name} heard no leader and asks whether it could win an election",
+                _ when status.Leader.IsNone => $"{self.Options.Name} follows nobody in term {status.Term}",
+                _ => $"{self.Options.Name} follows {members.Display(status.Leader)} in term {status.Term}",
+            }, status.Leader);
+        }
+
+        // Another leader may have replaced an uncommitted configuration by its own at the same index.
+        if (status.ConfigurationIndex != last.ConfigurationIndex
+            || !status.Configuration.Servers.SequenceEqual(last.Configuration.Servers))
+        {
+            members.FollowConfiguration(now);
+            events.Raise(ServerEventKind.ConfigurationChanged, new(EventAction.ChangeConfiguration, EventPhase.Done),
+                $"configuration {status.ConfigurationIndex}: {Describe(status.Configuration)}");
+            foreach (ref readonly ConfiguredServer server in last.Configuration.Servers)
+            {
+                bool stays = status.Configuration.TryFind(server.Id, out ConfiguredServer current)
+                    && (current.AddedAt == server.AddedAt || current.Address != server.Address);
+                if (!stays)
+                {
+                    autopilot.Driver.ServerRemoved(server.Id);
+                }
+            }
+        }
+    }
+
+    private string Describe(Configuration configuration)
+    {
+        StringBuilder text = new();
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            text.Append(text.Length > 0 ? ", " : "").Append(members.Display(server.Id))
+                .Append(server.Suffrage == Suffrage.Voter ? "" : " (non-voter)");
+        }
+
+        return text.Length == 0 ? "no servers" : text.ToString();
+    }
+
+    // The status that was last reported. A change of it is reported again.
+    private readonly record struct Reported(
+        RaftRole Role, Term Term, ServerId Leader, LogIndex ConfigurationIndex, Configuration Configuration)
+    {
+        public static Reported Of(IConsensus raft) =>
+            new(raft.Role, raft.Term, raft.Leader, raft.ConfigurationIndex, raft.Configuration);
+
+        // Called after every step, so it compares field by field and copies nothing.
+        public bool IsTrueOf(IConsensus raft) => Role == raft.Role && Term == raft.Term
+            && ConfigurationIndex == raft.ConfigurationIndex && ReferenceEquals(Configuration, raft.Configuration)
+            && Leader == raft.Leader;
+    }
+}
