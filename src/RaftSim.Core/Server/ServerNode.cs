@@ -5,38 +5,39 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// One server: Raft, its log, the replicated state, autopilot and the requests of callers. This is the only place where
-/// the engines meet. It is synchronous and deterministic: everything that happens arrives as an input, and everything
-/// that it does leaves through the interfaces passed to the constructor. Not thread-safe.
+/// One server: Raft, its log, the replicated state, autopilot and the requests of callers. It is synchronous and
+/// deterministic: everything that happens arrives as an input, and everything that it does leaves through the interfaces passed
+/// to the constructor. Not thread-safe.
 /// </summary>
-public sealed partial class ServerNode
+/// <remarks>
+/// This class passes each input to the part that it concerns, orders the effects, and finds the earliest deadline. The parts own
+/// all state that changes. Each one knows only parts that were created before it.
+/// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ServerNode
 {
     // The numbers of the random streams. Each concern has its own stream, so none depends on how often another one is read.
     private const ulong IdentityStream = 1;
     private const ulong RaftStream = 2;
 
-    private readonly ServerOptions _options;
-    private readonly Leadership _leadership;
-    private readonly StatusChanges _changes;
-    private readonly Compatibility _compatibility;
-    private readonly Discovery _discovery;
-    private readonly MessageGate _gate;
-    private readonly Snapshots _snapshots;
-    private readonly LostWrites _lostWrites;
-    private readonly Applier _applier;
-    private readonly Departure _departure;
-    private readonly Callers _callers;
-    private readonly Shutdown _shutdown;
-    private readonly DurableLog _log;
-    private readonly StatusReports _reports;
+    private readonly IConsensusEngine? _engine;
+    private readonly Prng _prng;
     private readonly ThisServer _self;
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
     private readonly ServerOutbox _outbox;
-    private readonly IApplyStage _apply;
-    private readonly Prng _prng;
-    private readonly Identities _identities;
-    private readonly IConsensusEngine? _engine;
+    private readonly Shutdown _shutdown;
+    private readonly DurableLog _log;
+    private readonly StatusReports _reports;
+    private readonly Applier _applier;
+    private readonly Snapshots _snapshots;
+    private readonly Discovery _discovery;
+    private readonly MessageGate _gate;
+    private readonly Leadership _leadership;
+    private readonly StatusChanges _changes;
+    private readonly Reads _reads;
+    private readonly Queries _queries;
+    private readonly RequestRouter _requests;
 
     /// <summary>
     /// Starts to read the data folder. If an option is out of range, it throws an <see cref="ArgumentException"/> that
@@ -76,28 +77,36 @@ public sealed partial class ServerNode
     {
         options.Validate();
         _engine = engine;
-        _options = options;
-        _apply = apply;
         _prng = prng;
+
         _self = new ThisServer(options, engine);
         _events = new Reporter(_self, events);
-        _identities = new Identities(prng.Derive(IdentityStream));
-        _members = new MemberDirectory(_self, _events, _identities.FirstRound);
+        Identities identities = new(prng.Derive(IdentityStream));
+        _members = new MemberDirectory(_self, _events, identities.FirstRound);
         _outbox = new ServerOutbox(_self, _members, transport);
-        _departure = new Departure(_self, _events);
-        _callers = new Callers(_events, _outbox, _departure);
-        _shutdown = new Shutdown(_self, _events, _callers, _departure);
-        _log = new DurableLog(_self, _events, _shutdown, _identities, disk);
+        Departure departure = new(_self, _events);
+        Callers callers = new(_events, _outbox, departure);
+        _shutdown = new Shutdown(_self, _events, callers, departure);
+        _log = new DurableLog(_self, _events, _shutdown, identities, disk);
         _reports = new StatusReports(_self, _members, _outbox, _log);
-        _lostWrites = new LostWrites(_self, _callers.Pending);
-        _applier = new Applier(_self, _events, _callers, _lostWrites, apply);
-        _compatibility = new Compatibility(_self, _members, _callers);
-        _discovery = new Discovery(_self, _events, _identities, _members, _outbox, _log, _departure, _compatibility);
+        Compatibility compatibility = new(_self, _members, callers);
+
+        LostWrites lostWrites = new(_self, callers.Pending);
+        _applier = new Applier(_self, _events, callers, lostWrites, apply);
+        _snapshots = new Snapshots(_self, _events, identities, _outbox, callers, _shutdown, _log, _applier, apply, disk);
+
+        _discovery = new Discovery(_self, _events, identities, _members, _outbox, _log, departure, compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Strays, _discovery.Twins);
-        _snapshots = new Snapshots(_self, _events, _identities, _outbox, _callers, _shutdown, _log, _applier, apply, disk);
         _leadership = new Leadership(
-            _self, _events, _identities, _members, _outbox, _callers, _reports, _applier, _compatibility, _discovery);
+            _self, _events, identities, _members, _outbox, callers, _reports, _applier, compatibility, _discovery);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
+
+        _reads = new Reads(_self, identities, callers.Pending);
+        _queries = new Queries(identities, callers, _applier, apply);
+        RequestTable table = new(
+            _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
+        _requests = new RequestRouter(
+            _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table);
         _log.Open();
     }
 
@@ -138,15 +147,15 @@ public sealed partial class ServerNode
     {
         get
         {
-            if (_self.IsFailed || !_self.HasConsensus)
+            if (!_self.IsStarted)
             {
-                return _callers.Pending.Count > 0 && !_self.IsFailed ? _checkRequestsAt : MonoTime.Never;
+                return _self.IsFailed ? MonoTime.Never : _requests.NextDeadline;
             }
 
-            MonoTime next = MonoTime.Min(MonoTime.Min(_self.Raft.NextDeadline, _discovery.NextDeadline), _log.NextDeadline);
-            next = MonoTime.Min(next, _shutdown.NextDeadline);
-            next = MonoTime.Min(next, MonoTime.Min(_snapshots.NextDeadline, _leadership.NextDeadline));
-            return _callers.Pending.Count > 0 ? MonoTime.Min(next, _checkRequestsAt) : next;
+            MonoTime next = MonoTime.Min(_self.Raft.NextDeadline, _requests.NextDeadline);
+            next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
+            next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
+            return MonoTime.Min(next, _shutdown.NextDeadline);
         }
     }
 
@@ -158,14 +167,9 @@ public sealed partial class ServerNode
     /// <param name="now">The time; never earlier than in the previous call.</param>
     public void Handle(ReadOnlySpan<ServerInput> inputs, MonoTime now)
     {
-        foreach (ref readonly ServerInput input in inputs)
+        for (int i = 0; i < inputs.Length && !_self.IsFailed; i++)
         {
-            if (_self.IsFailed)
-            {
-                return;
-            }
-
-            Take(input, now);
+            Dispatch(inputs[i], now);
         }
 
         if (_self.IsFailed)
@@ -176,26 +180,19 @@ public sealed partial class ServerNode
         // Inputs come before timers: after a pause, unread heartbeats must not lose against the election timer.
         if (_self.HasConsensus)
         {
-            if (now >= _self.Raft.NextDeadline)
-            {
-                _self.Raft.Tick(now);
-            }
-
-            if (now >= _discovery.NextDeadline && _discovery.Tick(now))
-            {
-                HandleLogEvents(now);
-            }
-
-            _snapshots.Fetcher.RetryIfDue(now);
-            _log.RetrySpaceIfDue(now);
+            MeetDeadlines(now);
         }
 
-        if (_callers.Pending.Count > 0 && now >= _checkRequestsAt)
+        if (now >= _requests.NextDeadline)
         {
-            CheckRequests(now);
+            _requests.Check(now);
         }
 
-        CarryOut(now);
+        if (_self.HasConsensus)
+        {
+            CarryOut(now);
+        }
+
         if (_shutdown.Advance(now))
         {
             _log.MarkIfIdle();
@@ -214,24 +211,31 @@ public sealed partial class ServerNode
     /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
     internal AutopilotState? AutopilotStateAt(MonoTime now) => _leadership.Autopilot.StateAt(now);
 
-    private void Take(in ServerInput input, MonoTime now)
+    private void Dispatch(in ServerInput input, MonoTime now)
     {
         switch (input.Kind)
         {
             case ServerInputKind.Received:
                 Receive(input.Envelope, now);
                 break;
+
+            // The log and the snapshots share the disk. The ticket shows which of them started the operation.
+            case ServerInputKind.DiskCompleted when (input.Completion.Ticket & SnapshotStore.TicketBit) != 0:
+                _snapshots.Complete(input.Completion, now);
+                StartIfRecovered(now);
+                break;
             case ServerInputKind.DiskCompleted:
-                TakeCompletion(input.Completion, now);
+                _log.Complete(input.Completion);
+                HandleLogEvents(now);
                 break;
             case ServerInputKind.Applied:
                 _applier.HandleApplied(new LogIndex(input.Number), (IReadOnlyList<ApplyResult>)input.Body!, now);
                 break;
             case ServerInputKind.Requested:
-                TakeRequest(input.Number, (ServerRequest)input.Body!, now);
+                _requests.Accept(input.Number, (ServerRequest)input.Body!, now);
                 break;
             case ServerInputKind.Queried:
-                TakeQueried(input.Number, (QueryResult)input.Body!);
+                _queries.Complete(input.Number, (QueryResult)input.Body!);
                 break;
             case ServerInputKind.SnapshotStep:
                 _snapshots.HandleStep(input.Number, (SnapshotOpResult)input.Body!, now);
@@ -250,6 +254,166 @@ public sealed partial class ServerNode
         }
     }
 
+    private void Receive(in Envelope received, MonoTime now)
+    {
+        if (!_self.HasConsensus || _log.IsForming || !_gate.IsForThisServer(received, now))
+        {
+            return;
+        }
+
+        if (_gate.OtherSpellingOf(received) is { IsNone: false } configured)
+        {
+            Dispatch(received with { FromAddress = configured }, now);
+        }
+        else
+        {
+            Dispatch(received, now);
+        }
+    }
+
+    private void Dispatch(in Envelope envelope, MonoTime now)
+    {
+        // Only announcements are accepted from servers outside the cluster.
+        if (envelope.Message.Kind != ServerMessageKind.Announcement && !_gate.TryAccept(envelope, now))
+        {
+            return;
+        }
+
+        object? body = envelope.Message.Body;
+        switch (envelope.Message.Kind)
+        {
+            case ServerMessageKind.Raft:
+                _gate.PassToConsensus(envelope, now);
+                break;
+            case ServerMessageKind.Announcement:
+                HandleAnnouncement(envelope, (Announcement)body!, now);
+                break;
+            case ServerMessageKind.StatsRequest:
+                _reports.AnswerStats(envelope, (StatsRequest)body!, now);
+                break;
+            case ServerMessageKind.StatsReply:
+                _leadership.Autopilot.HandleStats(envelope, (StatsReply)body!, now);
+                break;
+            case ServerMessageKind.Forward:
+                _requests.AcceptForwarded(envelope, (ForwardedRequest)body!, now);
+                break;
+            case ServerMessageKind.ForwardReply:
+                _requests.HandleReply((ForwardedReply)body!, now);
+                break;
+            case ServerMessageKind.SnapshotRequest:
+                _snapshots.Sender.Serve(envelope, (SnapshotRequest)body!, now);
+                break;
+            case ServerMessageKind.SnapshotChunk:
+                _snapshots.Fetcher.HandleChunk(envelope, (SnapshotChunk)body!, now);
+                break;
+            default:
+                _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
+                    $"a message of an unknown kind came from {envelope.FromAddress}", envelope.From);
+                break;
+        }
+    }
+
+    private void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        switch (_discovery.Hear(envelope, announcement, now))
+        {
+            case AnnouncementOutcome.FromMember:
+                _leadership.Autopilot.Driver.ServerAnnounced(envelope.From);
+                break;
+            case AnnouncementOutcome.FromOutsider:
+                _leadership.Welcome(envelope, announcement, now);
+                break;
+            case AnnouncementOutcome.FormsCluster:
+                HandleLogEvents(now);
+                break;
+        }
+    }
+
+    private void MeetDeadlines(MonoTime now)
+    {
+        if (now >= _self.Raft.NextDeadline)
+        {
+            _self.Raft.Tick(now);
+        }
+
+        if (now >= _discovery.NextDeadline && _discovery.Tick(now))
+        {
+            HandleLogEvents(now);
+        }
+
+        _snapshots.Fetcher.RetryIfDue(now);
+        _log.RetrySpaceIfDue(now);
+    }
+
+    // Carries out the output of the consensus, until no part has a reaction that could cause more.
+    private void CarryOut(MonoTime now)
+    {
+        bool isSettling;
+        do
+        {
+            _requests.NoteLeader(now);
+            if (_leadership.TryChangeTerm(now))
+            {
+                _requests.NoteOwnTerm(_leadership.Term, now);
+            }
+
+            _shutdown.HandOverIfStopping(now);
+            _leadership.Transfers.Settle(now);
+            while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
+            {
+                CarryOut(ready, now);
+            }
+
+            _changes.Report(now);
+            isSettling = _requests.SettleLostWrites(now);
+        }
+        while (!_self.IsFailed && (Lead(now) || isSettling));
+
+        _snapshots.DoWhatIsDue(now);
+        _log.Flush();
+        HandleLogEvents(now);
+    }
+
+    private void CarryOut(in Ready ready, MonoTime now)
+    {
+        if (ready.Write is { } batch)
+        {
+            _log.Append(batch);
+        }
+
+        _outbox.SendAll(ready.Messages);
+        foreach (ReadOnlyMemory<LogEntry> slice in ready.Committed)
+        {
+            _applier.Commit(slice.Span);
+        }
+
+        _reads.Confirm(ready.Reads);
+
+        // The output has been read, so the consensus may be called again.
+        _outbox.ReportUnreachable(now);
+        if (ready.Install is { } offer)
+        {
+            _snapshots.HandleOffer(offer, now);
+        }
+
+        // Reads come after the committed entries, because a read must find those applied.
+        _applier.Flush(now);
+        _requests.AnswerReads();
+    }
+
+    // Returns true if something was done that may have produced new output of the consensus.
+    private bool Lead(MonoTime now)
+    {
+        if (_leadership.Term is null || _self.Raft.Role != RaftRole.Leader)
+        {
+            // A leader that has just stepped down needs another round, which ends its term.
+            return _leadership.Term is not null;
+        }
+
+        bool acted = _leadership.TryBecomeReady(now) && _requests.AdvanceWaiting(now);
+        return _leadership.Act(now) || acted;
+    }
+
     private void HandleLogEvents(MonoTime now)
     {
         while (_log.TryReachMilestone(now, out RecoveredState? formed))
@@ -260,23 +424,50 @@ public sealed partial class ServerNode
             }
             else
             {
-                FinishForming(formed, now);
+                StartAsFounder(formed, now);
             }
         }
     }
 
-    // The log and the snapshots share the disk. The ticket shows which of them started the operation.
-    private void TakeCompletion(in DiskCompletion completion, MonoTime now)
+    // Starts the consensus after the log was read and the snapshot before it, if any, was restored.
+    private void StartIfRecovered(MonoTime now)
     {
-        if ((completion.Ticket & SnapshotStore.TicketBit) != 0)
+        if (_self.HasConsensus || !_snapshots.IsRecovered(out SnapshotHandle? snapshot))
         {
-            _snapshots.Complete(completion, now);
-            StartIfRecovered(now);
+            return;
         }
-        else
+
+        // The server may have stopped after it had stored its first snapshot, and before its log recorded the cluster.
+        RecoveredState recovered = _log.Recovered with { Snapshot = snapshot };
+        bool isInLog = !recovered.Cluster.IsNone || snapshot is null;
+        _self.EnterCluster(isInLog ? recovered.Cluster : _snapshots.StoredCluster, isInLog);
+        StartConsensus(recovered, now);
+        _changes.ReportStart(snapshot);
+        if (_discovery.Start(now))
         {
-            _log.Complete(completion);
             HandleLogEvents(now);
         }
+    }
+
+    // Starts the consensus again after this server has written the first configuration.
+    private void StartAsFounder(RecoveredState formed, MonoTime now)
+    {
+        _self.EnterCluster(formed.Cluster, isSaved: true);
+        StartConsensus(formed, now);
+        _events.Raise(ServerEventKind.ClusterFormed, new(EventAction.FormCluster, EventPhase.Done),
+            $"{_self.Options.Name} forms the cluster {Cluster}");
+
+        // Only this server has a log, so no other server can lead, and there is no reason to wait.
+        _self.Raft.Campaign(now);
+    }
+
+    private void StartConsensus(RecoveredState recovered, MonoTime now)
+    {
+        ServerOptions options = _self.Options;
+        IConsensus raft = _engine?.Start(new ConsensusStart(options, Id, Disk, recovered, now) { AddressOf = _members.AddressOf })
+            ?? new RaftNode(options.Raft with { Self = Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
+        _self.Start(raft, now);
+        _changes.Start();
+        _members.Start(now);
     }
 }

@@ -11,6 +11,16 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
     /// <summary>Begins to watch a consensus that has just started.</summary>
     public void Start() => _reported = Reported.Of(self.Raft);
 
+    /// <summary>Reports what the server has found in its data folder.</summary>
+    public void ReportStart(SnapshotHandle? snapshot)
+    {
+        RaftStatus status = self.Raft.Status;
+        events.Raise(ServerEventKind.Started, new(EventAction.Start, EventPhase.Done), status.LastIndex == LogIndex.Zero
+            ? $"{self.Options.Name} starts with an empty log as {self.Id}"
+            : $"{self.Options.Name} starts as {self.Id} with a log to index {status.LastIndex}, term {status.Term}"
+                + (snapshot is null ? "" : $", and a snapshot of index {snapshot.Last.Index}"));
+    }
+
     /// <summary>Reports what has changed since the last call.</summary>
     public void Report(MonoTime now)
     {

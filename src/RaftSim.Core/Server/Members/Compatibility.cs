@@ -77,9 +77,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
 
     /// <summary>Refuses a request that an older leader would not answer at all.</summary>
     public ErrorReply? ObjectionForLeader(ServerRequest request) =>
-        request is SaveSnapshotRequest or RestoreSnapshotRequest or GetRecordsRequest or WriteRecordsRequest
-        && members.FindLeader(self.Raft.Leader)?.Announcement is { } announcement
-        && announcement.CommandLevel < ClusterCommand.Level
+        request.Level > 0 && members.FindLeader(self.Raft.Leader)?.Announcement is { } announcement
+        && announcement.CommandLevel < request.Level
             ? TooOld(self.Raft.Leader, announcement)
             : null;
 

@@ -57,7 +57,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
     {
         foreach (PendingRequest pending in requests.Of(PendingStage.Forwarded))
         {
-            pending.MayBeDone |= pending.Request is RemoveServerRequest && pending.Term == term;
+            pending.MayBeDone |= pending.Request.Entry == EntryKind.Configuration && pending.Term == term;
         }
     }
 
@@ -95,7 +95,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
             {
                 requests.MarkRepeated(pending);
             }
-            else if (!pending.MayBeDone && pending.Request is not TransferLeadershipRequest && !MayBeProposedAgain(pending))
+            else if (!pending.MayBeDone && pending.Request.Entry is not null && !MayBeProposedAgain(pending))
             {
                 requests.MarkWaiting(pending);
             }

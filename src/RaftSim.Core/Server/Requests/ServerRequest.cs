@@ -38,6 +38,12 @@ public abstract record ServerRequest
     /// <summary>Whether the state machine answers the request, which may take long.</summary>
     internal bool IsQuestion => this is QueryRequest or SaveSnapshotRequest;
 
+    /// <summary>The kind of log entry that the request becomes; <see langword="null"/> if it leaves no entry.</summary>
+    internal virtual EntryKind? Entry => IsWrite ? EntryKind.Command : null;
+
+    /// <summary>The <see cref="Announcement.CommandLevel"/> of a leader that knows the request.</summary>
+    internal virtual int Level => 0;
+
     /// <summary>
     /// The activity that the request belongs to, as <c>traceparent</c> of W3C Trace Context; <see langword="null"/> for
     /// none. It is sent with the request and has no effect on it.
@@ -145,6 +151,8 @@ public sealed record RemoveServerRequest(string? Id, string? Address) : ServerRe
 
     /// <inheritdoc/>
     public override bool IsWrite => true;
+
+    internal override EntryKind? Entry => EntryKind.Configuration;
 }
 
 /// <summary>Reads the autopilot configuration. Answer: <see cref="AutopilotConfigReply"/>.</summary>
@@ -194,6 +202,8 @@ public sealed record TransferLeadershipRequest(string? Id, string? Address) : Se
 {
     /// <inheritdoc/>
     public override bool IsWrite => true;
+
+    internal override EntryKind? Entry => null;
 }
 
 /// <summary>
@@ -232,6 +242,8 @@ public sealed record SaveSnapshotRequest(bool Stale, ulong Save = 0, ulong Part 
 
     /// <inheritdoc/>
     public override bool IsStale => Stale;
+
+    internal override int Level => ClusterCommand.Level;
 }
 
 /// <summary>
@@ -249,6 +261,8 @@ public sealed record RestoreSnapshotRequest(RestoreStep Step, ReadOnlyMemory<byt
 {
     /// <inheritdoc/>
     public override bool IsWrite => true;
+
+    internal override int Level => ClusterCommand.Level;
 }
 
 /// <summary>Reads records of the cluster. Answer: <see cref="RecordsReply"/>.</summary>
@@ -274,6 +288,8 @@ public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : Serv
 
     /// <inheritdoc/>
     public override bool IsStale => Stale;
+
+    internal override int Level => ClusterCommand.Level;
 }
 
 /// <summary>Writes or deletes records of the cluster, all or none. Answer: <see cref="WriteRecordsReply"/>.</summary>
@@ -283,4 +299,6 @@ public sealed record WriteRecordsRequest(IReadOnlyList<RecordWrite> Writes) : Se
 {
     /// <inheritdoc/>
     public override bool IsWrite => true;
+
+    internal override int Level => ClusterCommand.Level;
 }

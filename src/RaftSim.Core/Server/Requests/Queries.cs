@@ -1,0 +1,46 @@
+namespace RaftSim.Server;
+
+/// <summary>Passes queries to the user's state machine, and its answers to the callers.</summary>
+internal sealed class Queries(Identities identities, Callers callers, Applier applier, IApplyStage apply)
+{
+    // Leaves room in the message for everything around the answer. A larger message is not sent, and the query would be repeated.
+    private const int ForwardedAnswerMax = Limits.MessageBytesMax - (64 << 10);
+
+    private readonly SortedDictionary<ulong, PendingRequest> _queries = [];
+
+    /// <summary>
+    /// Queues the query after everything that was passed to the state machine so far, so that it finds all of that applied.
+    /// </summary>
+    public void Begin(PendingRequest pending, ReadOnlyMemory<byte> question)
+    {
+        if (_queries.Count >= Limits.PendingRequestsMax)
+        {
+            // Their callers may have given up, but the state machine still has to answer them all.
+            string text = $"{_queries.Count} queries wait for the state machine already";
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, text));
+            return;
+        }
+
+        ulong number = identities.NextNumber();
+        callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
+        _queries.Add(number, pending);
+        pending.Index = applier.Submitted;
+        apply.Query(number, question);
+    }
+
+    /// <summary>Passes the answer of the state machine on, if the caller still waits.</summary>
+    public void Complete(ulong number, QueryResult result)
+    {
+        if (_queries.Remove(number, out PendingRequest? pending) && pending.Stage == PendingStage.Querying)
+        {
+            callers.Complete(pending, (result.Result, pending.ForwardedBy) switch
+            {
+                (null, _) => new ErrorReply(ServerErrorKind.Refused, result.Error),
+                ({ Length: > ForwardedAnswerMax } answer, not null) => new ErrorReply(
+                    ServerErrorKind.Refused,
+                    $"an answer of {answer.Length} bytes: a server that does not lead can pass on at most {ForwardedAnswerMax}"),
+                ({ } answer, _) => new QueryReply(pending.Index, answer),
+            });
+        }
+    }
+}

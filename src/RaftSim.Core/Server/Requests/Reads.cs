@@ -1,0 +1,68 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Makes reads linearizable: an answer was current at some moment between the request and the answer (dissertation §6.4).
+/// </summary>
+internal sealed class Reads(ThisServer self, Identities identities, PendingRequests requests)
+{
+    private readonly SortedDictionary<ulong, PendingRequest> _reads = [];
+    private readonly Queue<ulong> _confirmed = new();
+
+    /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
+    public void Begin(PendingRequest pending, MonoTime now)
+    {
+        ulong number = identities.NextNumber();
+        if (self.Raft.RequestRead(number, now) == ProposeResult.Accepted)
+        {
+            requests.MarkUnderWay(pending, PendingStage.Reading);
+            _reads.Add(number, pending);
+        }
+        else
+        {
+            // The read waits for an entry of this term, or for another leader.
+            pending.Obstacle = null;
+        }
+    }
+
+    /// <summary>Records that a majority has confirmed reads.</summary>
+    public void Confirm(ReadOnlySpan<ReadReady> reads)
+    {
+        foreach (ref readonly ReadReady read in reads)
+        {
+            _confirmed.Enqueue(read.Context);
+        }
+    }
+
+    /// <summary>Returns the next confirmed read that is still awaited; <see langword="null"/> after the last one.</summary>
+    public PendingRequest? NextConfirmed()
+    {
+        while (_confirmed.TryDequeue(out ulong number))
+        {
+            if (_reads.Remove(number, out PendingRequest? pending) && pending.Stage == PendingStage.Reading)
+            {
+                return pending;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Lets all reads wait again. A read has changed nothing, so it can go to the next leader when leadership is lost.
+    /// </summary>
+    public void Abandon()
+    {
+        foreach (PendingRequest pending in _reads.Values)
+        {
+            if (pending.Stage == PendingStage.Reading)
+            {
+                requests.MarkWaiting(pending);
+            }
+        }
+
+        _reads.Clear();
+        _confirmed.Clear();
+    }
+}

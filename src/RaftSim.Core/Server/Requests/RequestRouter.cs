@@ -1,0 +1,336 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Brings the requests of callers to the leader, wherever that is. A request is sent to the leader once. It is sent again only
+/// if nothing was done for certain, or if doing it again changes nothing. So a caller always gets a true answer: done, refused,
+/// or outcome unknown.
+/// </summary>
+internal sealed class RequestRouter(
+    ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure, DurableLog log,
+    Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table)
+{
+    private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
+    private static readonly Duration _answerCheck = Duration.Milliseconds(250);
+    private static readonly Duration _repeatAfter = Duration.Seconds(1);
+
+    private readonly CommandWindow _taken = new();
+    private MonoTime _checkAt = MonoTime.Never;
+
+    /// <summary>When <see cref="Check"/> is due.</summary>
+    public MonoTime NextDeadline => callers.Pending.Count > 0 ? _checkAt : MonoTime.Never;
+
+    /// <summary>Accepts the request of a caller on this server.</summary>
+    public void Accept(ulong requestId, ServerRequest request, MonoTime now)
+    {
+        if (Objection(request, now) is ErrorReply objection)
+        {
+            events.Reply(requestId, objection);
+            return;
+        }
+
+        PendingRequest pending = new(identities.NextCommand(self.Id), request is LeaveRequest ? departure.Begin() : request)
+        {
+            RequestId = requestId,
+            IsLeave = request is LeaveRequest,
+            HoldUntil = now + self.Options.RpcHoldTimeout,
+            Deadline = now + self.Options.RequestTimeout,
+        };
+        Invariant.Require(callers.Pending.TryAdd(pending));
+        Advance(pending, now);
+        ScheduleCheck(now);
+    }
+
+    /// <summary>Accepts a request that another server has sent to this one as its leader.</summary>
+    public void AcceptForwarded(in Envelope envelope, ForwardedRequest forwarded, MonoTime now)
+    {
+        PendingRequest pending = new(forwarded.Command, forwarded.Request)
+        {
+            ForwardedBy = new ForwardOrigin(envelope.From, envelope.FromDisk, envelope.FromAddress, forwarded.Term),
+            HoldUntil = now + self.Options.RpcHoldTimeout,
+            Deadline = now + self.Options.RequestTimeout,
+        };
+        if (!forwarded.Request.IsRepeatable && !MayAccept(forwarded))
+        {
+            return;
+        }
+
+        if (self.Raft.Role != RaftRole.Leader || self.Raft.Term != forwarded.Term)
+        {
+            callers.Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+            return;
+        }
+
+        if (Objection(forwarded.Request, now) is ErrorReply objection)
+        {
+            callers.Reply(pending, objection);
+            return;
+        }
+
+        if (!callers.Pending.TryAdd(pending))
+        {
+            return;
+        }
+
+        table.Execute(pending, now);
+        ScheduleCheck(now);
+    }
+
+    /// <summary>Handles the leader's answer to a forwarded request.</summary>
+    public void HandleReply(ForwardedReply message, MonoTime now)
+    {
+        if (callers.Pending.Find(message.Command) is not { Stage: PendingStage.Forwarded } pending
+            || pending.Term != message.Term)
+        {
+            return;
+        }
+
+        // For a write that is sent only once, the leader's answer is conclusive, whatever a snapshot has hidden meanwhile.
+        pending.MayBeDone &= pending.Request.IsRepeatable;
+        switch (message.Reply)
+        {
+            case ErrorReply { Kind: ServerErrorKind.NotLeader } when pending.Request.IsRepeatable:
+                callers.Pending.MarkRepeated(pending);
+                ScheduleCheck(now);
+                break;
+            case ErrorReply { Kind: ServerErrorKind.NotLeader }:
+                callers.Pending.MarkWaiting(pending);
+                ScheduleCheck(now);
+                break;
+            case ErrorReply { Kind: not ServerErrorKind.SessionGone }
+                when pending.Request is { IsRepeatable: true, IsWrite: true }:
+                // Whatever this answer says, a copy of the message may still be accepted, so only a result ends the
+                // request. The leader may be busy, so it is asked again no sooner than if it had not answered.
+                pending.MayBeDone = true;
+                break;
+            case ErrorReply error:
+                callers.Complete(pending, error with { Forwarded = true });
+                break;
+            default:
+                callers.Complete(pending, message.Reply);
+                break;
+        }
+    }
+
+    /// <summary>Repeats the requests that have waited long, and ends those that have waited too long.</summary>
+    public void Check(MonoTime now)
+    {
+        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Forwarded))
+        {
+            // A repeatable request may be sent again. Any other write can only wait for its answer.
+            if (IsLate(pending, now) || lostWrites.IsOverdue(pending, applier.Submitted, now))
+            {
+                callers.Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
+            }
+            else if (pending.Request.IsRepeatable && now >= pending.SentAt + _repeatAfter)
+            {
+                callers.Pending.MarkRepeated(pending);
+            }
+        }
+
+        foreach (PendingStage stage in Callers.UnderWay)
+        {
+            foreach (PendingRequest pending in callers.Pending.Of(stage))
+            {
+                if (IsLate(pending, now) || lostWrites.IsOverdue(pending, applier.Submitted, now))
+                {
+                    callers.Complete(
+                        pending, stage == PendingStage.Querying ? NoAnswer("state machine") : OutcomeOf(pending, now));
+                }
+            }
+        }
+
+        AdvanceWaiting(now);
+        _checkAt = MonoTime.Never;
+        ScheduleCheck(now);
+    }
+
+    /// <summary>Answers the reads that a majority has confirmed.</summary>
+    public void AnswerReads()
+    {
+        while (reads.NextConfirmed() is { } pending)
+        {
+            table.AnswerNow(pending);
+        }
+    }
+
+    /// <summary>Starts the time limit for writes to earlier leaders, once this server knows the leader of a new term.</summary>
+    public void NoteLeader(MonoTime now)
+    {
+        if (lostWrites.NoteLeader(now))
+        {
+            ScheduleCheck(now);
+        }
+    }
+
+    /// <summary>Reroutes the requests, because this server now leads the given term, or no longer leads.</summary>
+    public void NoteOwnTerm(Term? leads, MonoTime now)
+    {
+        if (leads is { } term)
+        {
+            _taken.Begin(term);
+        }
+
+        reads.Abandon();
+        RepeatProposed(leads);
+        if (AdvanceWaiting(now))
+        {
+            ScheduleCheck(now);
+        }
+    }
+
+    /// <summary>Sends writes that were certainly not applied to the next leader. Returns whether any request waited.</summary>
+    public bool SettleLostWrites(MonoTime now)
+    {
+        if (!lostWrites.TrySettle(applier.Submitted))
+        {
+            return false;
+        }
+
+        bool hasWaiting = AdvanceWaiting(now);
+        ScheduleCheck(now);
+        return hasWaiting;
+    }
+
+    /// <summary>Takes the next step for each waiting request. Returns whether there was one.</summary>
+    public bool AdvanceWaiting(MonoTime now)
+    {
+        bool hasWaiting = callers.Pending.WaitingCount > 0;
+
+        // Of() returns a shared buffer, so this list does not change when Advance answers or moves a request.
+        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Waiting))
+        {
+            if (now < GiveUpAt(pending) || table.HasNoTimeLimit(pending))
+            {
+                Advance(pending, now);
+            }
+            else
+            {
+                callers.Complete(pending, GiveUp(pending, now));
+            }
+        }
+
+        return hasWaiting;
+    }
+
+    private ErrorReply? Objection(ServerRequest request, MonoTime now)
+    {
+        if (callers.Pending.Count >= Limits.PendingRequestsMax)
+        {
+            return new ErrorReply(ServerErrorKind.Busy, $"{callers.Pending.Count} requests are waiting already");
+        }
+
+        return table.Objection(request, now)
+            ?? (request.SizeProblem() is { } problem ? new ErrorReply(ServerErrorKind.Refused, problem) : null);
+    }
+
+    // Takes the next step for a request: carries it out here, sends it to the leader, or leaves it waiting.
+    private void Advance(PendingRequest pending, MonoTime now)
+    {
+        if (!self.IsStarted || log.IsForming)
+        {
+            return;
+        }
+
+        IConsensus raft = self.Raft;
+        if (pending.Request.IsStale)
+        {
+            table.ServeLocally(pending, now);
+        }
+        else if (pending.ForwardedBy is { } by && (raft.Role != RaftRole.Leader || raft.Term != by.Term))
+        {
+            // This applies even if this server leads again: the server that forwarded the request relies on it being
+            // proposed in that term only.
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+        }
+        else if (raft.Role == RaftRole.Leader)
+        {
+            table.Execute(pending, now);
+        }
+        else if (!raft.Leader.IsNone && compatibility.ObjectionForLeader(pending.Request) is { } objection)
+        {
+            callers.Complete(pending, objection);
+        }
+        else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending))
+        {
+            ForwardedRequest forwarded = new(pending.Command, pending.Request) { Term = raft.Term };
+            if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
+            {
+                callers.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
+            }
+        }
+    }
+
+    // A leader accepts or refuses a write once in a term, so it would not answer a second time. Another term will come.
+    private static bool HasRefused(ServerId leader, Term term, PendingRequest pending) =>
+        !pending.Request.IsRepeatable && pending.SentTo == leader && pending.Term == term;
+
+    // A write is accepted, or refused as "not the leader" (and so tried elsewhere), at most once. A copy of a write
+    // that was accepted before, perhaps before a restart of this server, must not be answered at all. No leader leads
+    // the same term twice, so a write that is not accepted in its term never will be.
+    private bool MayAccept(ForwardedRequest forwarded) =>
+        _taken.LedTerm == forwarded.Term && _taken.TryTake(forwarded.Command);
+
+    // Repeats commands that this server has proposed for its own callers in earlier terms: it cannot finish them, but
+    // the next leader can. Commands that it proposed in the very step in which it was elected are still under way.
+    private void RepeatProposed(Term? leads)
+    {
+        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Proposed))
+        {
+            if (pending.Request.IsRepeatable && pending.ForwardedBy is null && pending.Term != leads)
+            {
+                callers.Pending.MarkRepeated(pending);
+            }
+        }
+    }
+
+    private void ScheduleCheck(MonoTime now)
+    {
+        if (callers.Pending.Count == 0)
+        {
+            _checkAt = MonoTime.Never;
+            return;
+        }
+
+        MonoTime due = now + (callers.Pending.WaitingCount > 0 ? _waitingCheck : _answerCheck);
+        due = lostWrites.OverdueAt > now ? MonoTime.Min(due, lostWrites.OverdueAt) : due;
+
+        // A check that is already due stays due. Otherwise a server that always has inputs would never check.
+        _checkAt = MonoTime.Min(_checkAt, due);
+    }
+
+    private bool IsLate(PendingRequest pending, MonoTime now) => now >= pending.Deadline && !table.HasNoTimeLimit(pending);
+
+    // The hold time is for finding a leader. One that was found may work on a question for longer.
+    private MonoTime GiveUpAt(PendingRequest pending)
+    {
+        bool isQuestion = pending.Request.IsQuestion && !pending.SentTo.IsNone;
+        MonoTime hold = isQuestion ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
+        return pending.MayBeDone ? pending.Deadline : MonoTime.Min(hold, pending.Deadline);
+    }
+
+    private ServerReply GiveUp(PendingRequest pending, MonoTime now)
+    {
+        if (table.PartialResult(pending) is { } result)
+        {
+            return result;
+        }
+
+        bool leads = self.IsStarted && self.Raft.Role == RaftRole.Leader;
+        if (!leads)
+        {
+            return table.NoLeaderFor(pending, now);
+        }
+
+        return pending.Obstacle is string obstacle
+            ? new ErrorReply(ServerErrorKind.Refused, obstacle)
+            : new ErrorReply(ServerErrorKind.NotReady, "Not ready to serve consistent reads");
+    }
+
+    private ErrorReply NoAnswer(string subject) =>
+        new(ServerErrorKind.NoLeader, $"the {subject} has not answered within {self.Options.RequestTimeout}");
+
+    private ErrorReply OutcomeOf(PendingRequest pending, MonoTime now) =>
+        pending.Request.IsWrite ? Callers.OutcomeUnknown : table.NoLeaderFor(pending, now);
+}

@@ -1,0 +1,149 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Says for each kind of request which part serves it, and what is special about it. <see cref="RequestRouter"/> treats all
+/// kinds alike. A new read needs a line in <see cref="AnswerNow"/>, a new write one in <see cref="Execute"/>.
+/// </summary>
+internal sealed class RequestTable(
+    ThisServer self, Callers callers, StatusReports reports, Applier applier, StateCopies copies, Compatibility compatibility,
+    Discovery discovery, Leadership leadership, Reads reads, Queries queries)
+{
+    /// <summary>Returns why a request is refused before anything is done; <see langword="null"/> if it is not.</summary>
+    public ErrorReply? Objection(ServerRequest request, MonoTime now) => request switch
+    {
+        LeaveRequest when !self.IsStarted =>
+            new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data folder yet"),
+
+        // The first records are the first token. It must not come from a cluster that an operator mistakes for the old one.
+        WriteRecordsRequest when applier.State.Records.Index == LogIndex.Zero => discovery.Strays.ObjectionOfFormerCluster(now),
+        _ => SessionObjection(request),
+    };
+
+    /// <summary>Serves a request that needs no leader.</summary>
+    public void ServeLocally(PendingRequest pending, MonoTime now)
+    {
+        switch (pending.Request)
+        {
+            case GetAgentRequest:
+                callers.Complete(pending, reports.DescribeAgent(now));
+                break;
+            case JoinRequest:
+                if (discovery.Joining.Continue(pending, now) is { } joined)
+                {
+                    callers.Complete(pending, joined);
+                }
+
+                break;
+            default:
+                AnswerNow(pending);
+                break;
+        }
+    }
+
+    /// <summary>Serves a request on the leader. One that cannot be served yet stays waiting.</summary>
+    public void Execute(PendingRequest pending, MonoTime now)
+    {
+        Proposer proposer = leadership.Proposer;
+        (CommandId id, WallTime time) = (pending.Command, self.WallTimeAt(now));
+        switch (pending.Request)
+        {
+            case ProposeRequest { Session: null } propose:
+                proposer.Propose(pending, new UserCommand(propose.Payload) { Id = id, Time = time }, now);
+                break;
+            case ProposeRequest or OpenSessionRequest or KeepSessionRequest or CloseSessionRequest:
+                proposer.ProposeInSession(pending, now);
+                break;
+            case SetAutopilotConfigRequest set:
+                proposer.Propose(pending, new SetAutopilotCommand(set.Config, set.Cas) { Id = id, Time = time }, now);
+                break;
+            case WriteRecordsRequest write:
+                if (!compatibility.IsWaitingForVersions(pending))
+                {
+                    proposer.Propose(pending, new WriteRecordsCommand(write.Writes) { Id = id, Time = time }, now);
+                }
+
+                break;
+            case RemoveServerRequest remove:
+                leadership.Removals.Remove(pending, remove, now);
+                break;
+            case TransferLeadershipRequest transfer:
+                leadership.Transfers.Begin(pending, transfer, now);
+                break;
+            case RestoreSnapshotRequest restore:
+                leadership.RestoreSteps.Propose(pending, restore, now);
+                break;
+            case SaveSnapshotRequest { Save: > 0 } or GetAutopilotHealthRequest:
+                AnswerNow(pending);
+                break;
+            case GetAutopilotExplanationRequest:
+                callers.Complete(pending, leadership.Autopilot.Explain(now));
+                break;
+            default:
+                reads.Begin(pending, now);
+                break;
+        }
+    }
+
+    /// <summary>Answers from the current state: after a confirmed read, or for a caller that accepts stale data.</summary>
+    public void AnswerNow(PendingRequest pending)
+    {
+        ClusterState state = applier.State;
+        switch (pending.Request)
+        {
+            case QueryRequest query:
+                queries.Begin(pending, query.Query);
+                break;
+            case SaveSnapshotRequest save:
+                copies.Save(pending, save);
+                break;
+            case GetRaftConfigurationRequest:
+                callers.Complete(pending, reports.DescribeConfiguration());
+                break;
+            case GetAutopilotHealthRequest:
+                callers.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.State));
+                break;
+            case GetAutopilotConfigRequest:
+                callers.Complete(pending, state.Autopilot is null
+                    ? new ErrorReply(ServerErrorKind.NotFound, "autopilot config not initialized yet")
+                    : new AutopilotConfigReply(state.Autopilot, state.CreateIndex, state.ModifyIndex));
+                break;
+            case GetRecordsRequest get:
+                callers.Complete(pending, state.Records.Read(get));
+                break;
+            default:
+                throw new InvariantException($"{pending.Request.GetType().Name} cannot be answered locally");
+        }
+    }
+
+    /// <summary>
+    /// Whether a request may outlast its deadline. A state machine may need long to check a large state that is to be
+    /// restored. The result comes, unless the restore ends or the leader is lost.
+    /// </summary>
+    public bool HasNoTimeLimit(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
+        && (pending.IsCommitted || (restore.Step.Verb == RestoreVerb.Commit && applier.Restores.IsOpen(restore.Step.Restore)
+            && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
+            && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
+
+    /// <summary>Returns what a request has achieved when its time is up; <see langword="null"/> for most kinds.</summary>
+    public ServerReply? PartialResult(PendingRequest pending) =>
+        pending.Join is { } attempt ? discovery.Joining.Conclude(attempt) : null;
+
+    /// <summary>Returns the answer when no leader was found: Nomad's text, with the causes for a caller that asks why.</summary>
+    public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
+        pending.Request is GetAutopilotExplanationRequest && self.IsStarted ? reports.ExplainNoLeader(now) : Callers.NoLeader;
+
+    private static ErrorReply? SessionObjection(ServerRequest request) => request switch
+    {
+        OpenSessionRequest open when open.Lifetime < OpenSessionRequest.LifetimeMin
+            || open.Lifetime > OpenSessionRequest.LifetimeMax => new ErrorReply(
+            ServerErrorKind.Refused,
+            $"lifetime {open.Lifetime} of a session: must be {OpenSessionRequest.LifetimeMin} to "
+                + $"{OpenSessionRequest.LifetimeMax}"),
+        ProposeRequest { Session: { } command } when command.OldestOpen < 1 || command.OldestOpen > command.Number
+            || command.Number - command.OldestOpen >= Limits.SessionWindow => new ErrorReply(
+            ServerErrorKind.Refused,
+            $"number {command.Number} of session {command.Session} with {command.OldestOpen} as the oldest open one: that "
+                + $"must be 1 to {command.Number}, and less than {Limits.SessionWindow} behind"),
+        _ => null,
+    };
+}
