@@ -20,9 +20,7 @@ internal sealed class Applier
     private readonly IApplyStage _apply;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
-
     private readonly Queue<(LogIndex Index, CommandId Command)> _resultsWanted = new();
-
     private readonly List<AppliedEntry> _forStateMachine = [];
     private bool _isApplying;
     private LogIndex _lastHandedOver;

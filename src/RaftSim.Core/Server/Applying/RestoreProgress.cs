@@ -10,7 +10,6 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     // The verdict of this server's own state machine on a restore, after all its parts are written. A caller on another
     // server may hear the verdict of that server's state machine first, and then ask for the commit too early.
     private (LogIndex Restore, LogIndex Index) _verifying;
-
     private LogIndex _verified;
     private string? _problem;
 
@@ -24,11 +23,11 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     public int Completed { get; private set; }
 
     /// <summary>The answer to a step of a restore that is no longer under way.</summary>
-    public ErrorReply Gone => new(ServerErrorKind.Refused, replicated.Restoring?.Problem
+    public ErrorReply Gone => new(ServerErrorKind.Refused, Current?.Problem
         ?? "the restore was dropped, because leadership changed, another restore began or it paused for too long");
 
     /// <summary>Whether the named restore is under way.</summary>
-    public bool IsOpen(LogIndex restore) => replicated.Restoring?.Name == restore;
+    public bool IsOpen(LogIndex restore) => Current?.Name == restore;
 
     /// <summary>
     /// Whether the state machine has accepted the saved state. If not, <paramref name="refusal"/> is the reason, or

@@ -71,9 +71,9 @@ internal sealed class Formation(
             string name = members.NameOf(server);
             if (!owners.TryAdd(name, server.Address))
             {
-                events.RefuseOnce(
-                    EventAction.FormCluster, ReasonCode.SameName, $"the servers at {owners[name]} and {server.Address} "
-                    + $"are both called {name}: no cluster forms before each has a name of its own", server.Id);
+                events.RefuseOnce(EventAction.FormCluster, ReasonCode.SameName,
+                    $"the servers at {owners[name]} and {server.Address} are both called {name}: "
+                    + "no cluster forms before each has a name of its own", server.Id);
                 return false;
             }
         }

@@ -38,8 +38,8 @@ internal sealed class Joining(
     }
 
     /// <summary>
-    /// Ends the asking when it is over. No caller waits for the join that a server was started with, so the log must say why
-    /// it does not succeed.
+    /// Stops asking once this server is a member. No caller waits for the join that a server was started with, so this also
+    /// reports why that join does not succeed.
     /// </summary>
     public void Tick(MonoTime now)
     {
@@ -66,8 +66,8 @@ internal sealed class Joining(
         !address.IsSameAs(self.Options.Address) && _contacts.Count < Limits.ConfigurationServersMax && _contacts.Add(address);
 
     /// <summary>
-    /// A server that no cluster lists finds its own cluster through the servers that it knows, because they may have removed
-    /// it while it was down.
+    /// Announces this server to the unlisted servers that it knows. That is how a server that no cluster lists finds its own
+    /// cluster, which may have removed it while it was down.
     /// </summary>
     public void AnnounceToContacts(bool wantsAnswer)
     {
@@ -124,9 +124,9 @@ internal sealed class Joining(
         }
         else if (wish.Asks && announcement is { Intent: JoinIntent.Unknown, IsEmpty: false })
         {
-            NoteObjection(
-                envelope.FromAddress, (ReasonCode.OlderRelease, $"{announcement.Name} at {envelope.FromAddress} runs an older "
-                + "release, which admits only listed servers"), envelope.From, isFinal: false);
+            string text = $"{announcement.Name} at {envelope.FromAddress} runs an older release, "
+                + "which admits only listed servers";
+            NoteObjection(envelope.FromAddress, (ReasonCode.OlderRelease, text), envelope.From, isFinal: false);
         }
     }
 

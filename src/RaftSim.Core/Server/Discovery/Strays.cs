@@ -89,8 +89,8 @@ internal sealed class Strays(
     }
 
     /// <summary>
-    /// Notifies the sender that its message has reached the wrong server. A name may have several records. Only the receiver
-    /// can see that a connection has reached the wrong server.
+    /// Notifies the sender that its message has reached the wrong server, which happens when a name has several records. Only
+    /// the receiver can see that.
     /// </summary>
     public void ReportWrongRoute(in Envelope envelope, MonoTime now) => Answer(envelope, envelope.ToAddress, now);
 

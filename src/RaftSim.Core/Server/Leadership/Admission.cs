@@ -4,14 +4,14 @@ namespace RaftSim.Server;
 
 /// <summary>Admits servers to the cluster, on the leader: listed servers, former members, and others that ask.</summary>
 internal sealed class Admission(
-    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state, Compatibility compatibility,
-    Discovery discovery, ConfigurationChanges changes, Removals removals)
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state,
+    Compatibility compatibility, Discovery discovery, ConfigurationChanges changes, Removals removals)
 {
     private const int NameLengthMax = 256;
 
     /// <summary>
     /// Admits a server that is not in the configuration, as a non-voter. A configured server with its address, id or name is
-    /// its former self and is removed first, unless that one still answers.
+    /// its former self and is removed first, unless that one still answers. Returns whether the server was added.
     /// </summary>
     public bool TryAdmit(in Envelope envelope, Announcement announcement, bool isReady, MonoTime now)
     {
@@ -27,25 +27,25 @@ internal sealed class Admission(
             return false;
         }
 
-        string who = $"{announcement.Name} at {envelope.FromAddress}";
+        string newcomer = $"{announcement.Name} at {envelope.FromAddress}";
         bool isKnown = IsKnown(envelope);
         if (!(isKnown || asks) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             Reject(envelope, announcement, ReasonCode.NotListed,
-                $"{who} of region {announcement.Region} is not one of the listed servers: it is not let in");
+                $"{newcomer} of region {announcement.Region} is not one of the listed servers: it is not let in");
             return false;
         }
 
-        if (!isKnown && !MayJoinUnlisted(envelope, announcement, who, now))
+        if (!isKnown && !MayJoinUnlisted(envelope, announcement, newcomer, now))
         {
             return false;
         }
 
         if (removals.FindFormerSelf(envelope, announcement, now) is { } former)
         {
-            if (!removals.TryReplace(former, envelope, who, now))
+            if (!removals.TryReplace(former, envelope, newcomer, now))
             {
-                RejectBeside(former, envelope, announcement, who);
+                RejectBeside(former, envelope, announcement, newcomer);
             }
 
             return false;
@@ -69,7 +69,7 @@ internal sealed class Admission(
         {
             JoinedAs = isKnown ? "" : announcement.MemberName,
         };
-        string text = self.HasNonVoters ? $"{who} is added as a non-voter" : $"{who} is added";
+        string text = self.HasNonVoters ? $"{newcomer} is added as a non-voter" : $"{newcomer} is added";
         bool isAdded = changes.TryPropose(add, envelope.From, now, new(EventAction.AddServer, EventPhase.Issued), text);
         if (isAdded)
         {
@@ -85,11 +85,11 @@ internal sealed class Admission(
 
     // Refuses an unlisted server while a member runs an older release. Such a member would drop from the configuration
     // what distinguishes a server that joined by request from a listed one.
-    private bool MayJoinUnlisted(in Envelope envelope, Announcement announcement, string who, MonoTime now)
+    private bool MayJoinUnlisted(in Envelope envelope, Announcement announcement, string newcomer, MonoTime now)
     {
         if (announcement.Name.Length is 0 or > NameLengthMax)
         {
-            Reject(envelope, announcement, ReasonCode.None, $"the name of {who} must have 1 to {NameLengthMax} letters");
+            Reject(envelope, announcement, ReasonCode.None, $"the name of {newcomer} must have 1 to {NameLengthMax} letters");
             return false;
         }
 
@@ -110,7 +110,7 @@ internal sealed class Admission(
             if (known.Intent == JoinIntent.Unknown)
             {
                 Reject(envelope, announcement, ReasonCode.OlderRelease,
-                    $"{who} is not listed, and {members.Display(server.Id)} runs an older release, "
+                    $"{newcomer} is not listed, and {members.Display(server.Id)} runs an older release, "
                     + "which admits only listed servers");
                 return false;
             }
@@ -129,7 +129,7 @@ internal sealed class Admission(
     }
 
     // Rejects a server whose former self still answers.
-    private void RejectBeside(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string who)
+    private void RejectBeside(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string newcomer)
     {
         ReasonCode overlap = Removals.Overlap(server, envelope);
         bool isSameFolder = overlap == ReasonCode.NewAddress;
@@ -137,7 +137,7 @@ internal sealed class Admission(
         if (overlap == ReasonCode.SameName)
         {
             Reject(envelope, announcement, ReasonCode.SameName,
-                $"{who} is not let in: the name {announcement.Name} belongs to the running server at {place}");
+                $"{newcomer} is not let in: the name {announcement.Name} belongs to the running server at {place}");
         }
         else if (isSameFolder && HasAnsweredBeside(server, place, envelope))
         {
@@ -148,15 +148,14 @@ internal sealed class Admission(
         else
         {
             Reject(envelope, announcement, ReasonCode.FormerSelfAnswers, isSameFolder
-                ? $"{who} is let in when it has been silent at {place} for {self.Options.FailureTimeout}"
-                : $"{who} is not let in while {members.Display(server.Id)} answers under its id or address");
+                ? $"{newcomer} is let in when it has been silent at {place} for {self.Options.FailureTimeout}"
+                : $"{newcomer} is not let in while {members.Display(server.Id)} answers under its id or address");
         }
     }
 
     // Whether the configured server has answered while the other process with its data folder was heard from, too.
     private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
-        members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt
-            > members.SenderOf(envelope)?.SteadySince;
+        members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt > members.SenderOf(envelope)?.SteadySince;
 
     // Reports the rejection here, and to the server if it has asked for an answer.
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)

@@ -5,8 +5,8 @@ namespace RaftSim.Server;
 
 /// <summary>Runs the autopilot of a leader: asks for stats, reports its events and carries out its actions.</summary>
 internal sealed class AutopilotRunner(
-    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports, LeaderAutopilot autopilot,
-    ConfigurationChanges changes, Removals removals)
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports,
+    LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals)
 {
     // The number of the action under way; 0 for none. Its index is 0 for a transfer of leadership.
     private ulong _actionId;
@@ -155,7 +155,7 @@ internal sealed class AutopilotRunner(
                 case false:
                     events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
                         $"{members.Display(server.Id)} was not heard for {self.Options.FailureTimeout}: it counts as failed",
-                            server.Id);
+                        server.Id);
                     break;
             }
         }

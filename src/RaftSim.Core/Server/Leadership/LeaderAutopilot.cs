@@ -70,10 +70,10 @@ internal sealed class LeaderAutopilot(
     /// Adds an event to the history. The name is stored now, because the server can no longer be named after it is removed
     /// and forgotten.
     /// </summary>
-    public void Remember(AutopilotEvent told, MonoTime now)
+    public void Remember(AutopilotEvent happened, MonoTime now)
     {
-        string name = told.Server.IsNone ? "" : members.Names.At(members.AddressOf(told.Server));
-        _history.Add(new(self.WallTimeAt(now), told.Kind, told.Server, name, told.Text));
+        string name = happened.Server.IsNone ? "" : members.Names.At(members.AddressOf(happened.Server));
+        _history.Add(new(self.WallTimeAt(now), happened.Kind, happened.Server, name, happened.Text));
     }
 
     /// <summary>Explains the current situation.</summary>

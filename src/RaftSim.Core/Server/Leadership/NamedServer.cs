@@ -6,8 +6,7 @@ namespace RaftSim.Server;
 internal static class NamedServer
 {
     /// <summary>Searches by id if there is one, otherwise by address.</summary>
-    public static bool TryFind(
-        Configuration configuration, string? id, string? address, out ConfiguredServer found)
+    public static bool TryFind(Configuration configuration, string? id, string? address, out ConfiguredServer found)
     {
         foreach (ConfiguredServer server in configuration.Servers)
         {

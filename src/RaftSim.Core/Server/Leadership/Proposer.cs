@@ -64,8 +64,8 @@ internal sealed class Proposer(ThisServer self, Callers callers, ClusterState st
         self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command))], now).IsAccepted;
 
     /// <summary>
-    /// Continues from the committed cluster time by this leader's clock. Until this leader is ready, the result may be too
-    /// low.
+    /// Returns the cluster time, which continues from the committed one by this leader's clock. Until this leader is ready,
+    /// the result may be too low.
     /// </summary>
     public Duration ClusterTimeAt(MonoTime now)
     {

@@ -34,8 +34,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     }
 
     /// <summary>
-    /// Refuses a request while a server runs an older version. If this leader has not heard from a server yet, the request
-    /// waits.
+    /// Refuses a request while a server runs an older version, and lets it wait while the version of a server is not known.
+    /// Returns false if neither is the case.
     /// </summary>
     public bool IsWaitingForVersions(PendingRequest pending)
     {
@@ -51,7 +51,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
             {
                 pending.Obstacle = $"the version of {members.Display(server.Id)} is not known: start it or remove it first";
             }
-            else if (announcement.CommandLevel < ClusterCommand.Level)
+            else if (announcement.CommandLevel < pending.Request.Level)
             {
                 callers.Complete(pending, TooOld(server.Id, announcement));
                 return true;

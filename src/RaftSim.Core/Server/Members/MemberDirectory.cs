@@ -47,7 +47,7 @@ internal sealed class MemberDirectory
     /// </summary>
     public ConfiguredServer OwnEntry =>
         _self.Raft.Configuration.TryFind(_self.Id, out ConfiguredServer own)
-            || _self.Raft.SettledConfiguration.TryFind(_self.Id, out own)
+        || _self.Raft.SettledConfiguration.TryFind(_self.Id, out own)
             ? own
             : default;
 

@@ -16,7 +16,7 @@ internal sealed class MessageGate(
             return false;
         }
 
-        if (!HasThisAddressee(received))
+        if (!NamesThisServer(received))
         {
             strays.Handle(received, now);
             return false;
@@ -70,7 +70,7 @@ internal sealed class MessageGate(
 
     // A message to this server's former self, which had another disk, is not for this server: it must not vote or
     // answer in that name.
-    private bool HasThisAddressee(in Envelope envelope) =>
+    private bool NamesThisServer(in Envelope envelope) =>
         (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
 
     private bool IsOfThisCluster(in Envelope envelope)

@@ -50,9 +50,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
         }
     }
 
-    /// <summary>
-    /// A configuration of this term was committed. It may be the change that the leader of the term was asked for.
-    /// </summary>
+    /// <summary>Records a committed configuration. It may be the change that the leader of its term was asked for.</summary>
     public void NoteConfigurationOf(Term term)
     {
         foreach (PendingRequest pending in requests.Of(PendingStage.Forwarded))
@@ -61,7 +59,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
         }
     }
 
-    /// <summary>A snapshot was installed. It may contain whatever an earlier leader was asked for.</summary>
+    /// <summary>Records an installed snapshot. It may contain whatever an earlier leader was asked for.</summary>
     public void NoteHidden(Term term)
     {
         foreach (PendingRequest pending in requests.Of(PendingStage.Forwarded))

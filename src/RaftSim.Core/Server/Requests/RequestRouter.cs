@@ -8,8 +8,8 @@ namespace RaftSim.Server;
 /// or outcome unknown.
 /// </summary>
 internal sealed class RequestRouter(
-    ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure, DurableLog log,
-    Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table)
+    ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure,
+    DurableLog log, Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table)
 {
     private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
     private static readonly Duration _answerCheck = Duration.Milliseconds(250);
@@ -119,7 +119,7 @@ internal sealed class RequestRouter(
         foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Forwarded))
         {
             // A repeatable request may be sent again. Any other write can only wait for its answer.
-            if (IsLate(pending, now) || lostWrites.IsOverdue(pending, applier.Submitted, now))
+            if (IsLate(pending, now))
             {
                 callers.Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
             }
@@ -133,10 +133,10 @@ internal sealed class RequestRouter(
         {
             foreach (PendingRequest pending in callers.Pending.Of(stage))
             {
-                if (IsLate(pending, now) || lostWrites.IsOverdue(pending, applier.Submitted, now))
+                if (IsLate(pending, now))
                 {
-                    callers.Complete(
-                        pending, stage == PendingStage.Querying ? NoAnswer("state machine") : OutcomeOf(pending, now));
+                    bool isQuery = stage == PendingStage.Querying;
+                    callers.Complete(pending, isQuery ? NoAnswer("state machine") : OutcomeOf(pending, now));
                 }
             }
         }
@@ -300,7 +300,8 @@ internal sealed class RequestRouter(
         _checkAt = MonoTime.Min(_checkAt, due);
     }
 
-    private bool IsLate(PendingRequest pending, MonoTime now) => now >= pending.Deadline && !table.HasNoTimeLimit(pending);
+    private bool IsLate(PendingRequest pending, MonoTime now) =>
+        (now >= pending.Deadline && !table.HasNoTimeLimit(pending)) || lostWrites.IsOverdue(pending, applier.Submitted, now);
 
     // The hold time is for finding a leader. One that was found may work on a question for longer.
     private MonoTime GiveUpAt(PendingRequest pending)

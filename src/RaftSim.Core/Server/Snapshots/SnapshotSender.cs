@@ -51,6 +51,5 @@ internal sealed class SnapshotSender(ThisServer self, Identities identities, Ser
         }
     }
 
-    private void SendChunk(in Envelope asker, SnapshotChunk chunk) =>
-        outbox.Answer(asker, Lane.Bulk, ServerMessage.Of(chunk));
+    private void SendChunk(in Envelope asker, SnapshotChunk chunk) => outbox.Answer(asker, Lane.Bulk, ServerMessage.Of(chunk));
 }

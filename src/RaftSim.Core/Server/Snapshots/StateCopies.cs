@@ -96,11 +96,7 @@ internal sealed class StateCopies(ThisServer self, Identities identities, Caller
         }
 
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
-        StateCopy copy = new(
-            identities.NewCopyName(),
-            identities.NextNumber(),
-            handle.Last,
-            applier.CapturePrefix(handle));
+        StateCopy copy = new(identities.NewCopyName(), identities.NextNumber(), handle.Last, applier.CapturePrefix(handle));
         _copies.Add(copy);
         Await(copy, pending);
         apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));
