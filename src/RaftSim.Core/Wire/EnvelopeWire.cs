@@ -118,7 +118,7 @@ internal static class EnvelopeWire
             case ServerMessageKind.Forward:
                 return ServerMessage.Of(RequestMap.From(Parse(Proto.ForwardedRequest.Parser, bytes)));
             case ServerMessageKind.ForwardReply:
-                return ServerMessage.Of(ReplyMap.From(Parse(Proto.ForwardedReply.Parser, bytes)));
+                return ServerMessage.Of(RequestMap.From(Parse(Proto.ForwardedReply.Parser, bytes)));
             case ServerMessageKind.SnapshotRequest:
                 return ServerMessage.Of(SnapshotMap.From(Parse(Proto.SnapshotRequest.Parser, bytes)));
             case ServerMessageKind.SnapshotChunk:

@@ -1,11 +1,152 @@
+using System.Collections.Immutable;
 using Google.Protobuf;
 using RaftSim.Server;
+using ReplyCase = RaftSim.Wire.Proto.ForwardedReply.ReplyOneofCase;
+using RequestCase = RaftSim.Wire.Proto.ForwardedRequest.RequestOneofCase;
 
 namespace RaftSim.Wire;
 
-/// <summary>Converts requests that are forwarded to the leader to and from their generated classes.</summary>
+/// <summary>
+/// Converts forwarded requests and their replies to and from the generated classes. Each kind has one row, with its field in the
+/// schema and both directions. The first row that fits is used, so frequent kinds come first.
+/// </summary>
 internal static class RequestMap
 {
+    private static readonly ImmutableArray<Row<ServerRequest, Proto.ForwardedRequest>> _requests =
+    [
+        Request<ProposeRequest>(
+            RequestCase.Propose,
+            (propose, wire) => wire.Propose = new() { Payload = Wrap(propose.Payload) },
+            wire => new(Short(wire.Propose.Payload)),
+            propose => propose.Session is null),
+        Request<ProposeRequest>(
+            RequestCase.ProposeInSession,
+            (propose, wire) => wire.ProposeInSession =
+                new() { Payload = Wrap(propose.Payload), Target = SessionMap.To(propose.Session!.Value) },
+            wire => new(Short(wire.ProposeInSession.Payload))
+            {
+                Session = SessionMap.From(wire.ProposeInSession.Target ?? new()),
+            }),
+        Request<QueryRequest>(
+            RequestCase.Query,
+            (query, wire) => wire.Query = new() { Query = Wrap(query.Query), Stale = query.Stale },
+            wire => new(Short(wire.Query.Query), wire.Query.Stale)),
+        Request<OpenSessionRequest>(
+            RequestCase.OpenSession,
+            (open, wire) => wire.OpenSession = new() { Lifetime = open.Lifetime.Nanos },
+            wire => new(new Duration(wire.OpenSession.Lifetime))),
+        Request<KeepSessionRequest>(
+            RequestCase.KeepSession,
+            (keep, wire) => wire.KeepSession = new() { Session = keep.Session.Value, OldestOpen = keep.OldestOpen },
+            wire => new(new(wire.KeepSession.Session), wire.KeepSession.OldestOpen)),
+        Request<CloseSessionRequest>(
+            RequestCase.CloseSession,
+            (close, wire) => wire.CloseSession = new() { Session = close.Session.Value },
+            wire => new(new LogIndex(wire.CloseSession.Session))),
+        Request<GetRaftConfigurationRequest>(
+            RequestCase.GetRaftConfiguration,
+            (get, wire) => wire.GetRaftConfiguration = new() { Stale = get.Stale },
+            wire => new(wire.GetRaftConfiguration.Stale)),
+        Request<RemoveServerRequest>(
+            RequestCase.RemoveServer,
+            (remove, wire) => wire.RemoveServer = MembershipMap.To(remove),
+            wire => MembershipMap.From(wire.RemoveServer)),
+        Request<TransferLeadershipRequest>(
+            RequestCase.TransferLeadership,
+            (transfer, wire) => wire.TransferLeadership = MembershipMap.To(transfer),
+            wire => MembershipMap.From(wire.TransferLeadership)),
+        Request<GetAutopilotConfigRequest>(
+            RequestCase.GetAutopilotConfig,
+            (get, wire) => wire.GetAutopilotConfig = new() { Stale = get.Stale },
+            wire => new(wire.GetAutopilotConfig.Stale)),
+        Request<SetAutopilotConfigRequest>(
+            RequestCase.SetAutopilotConfig,
+            (set, wire) => wire.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas),
+            wire => new(
+                AutopilotMap.From(wire.SetAutopilotConfig.Config),
+                wire.SetAutopilotConfig.HasCas ? wire.SetAutopilotConfig.Cas : null)),
+        Request<GetAutopilotHealthRequest>(
+            RequestCase.GetAutopilotHealth, (_, wire) => wire.GetAutopilotHealth = new(), _ => new()),
+        Request<GetAutopilotExplanationRequest>(
+            RequestCase.GetAutopilotExplanation, (_, wire) => wire.GetAutopilotExplanation = new(), _ => new()),
+        Request<GetRecordsRequest>(
+            RequestCase.GetRecords, (get, wire) => wire.GetRecords = RecordMap.To(get), wire => RecordMap.From(wire.GetRecords)),
+        Request<WriteRecordsRequest>(
+            RequestCase.WriteRecords,
+            (write, wire) => wire.WriteRecords = RecordMap.To(write.Writes),
+            wire => new(RecordMap.From(wire.WriteRecords))),
+        Request<SaveSnapshotRequest>(
+            RequestCase.SaveSnapshot,
+            (save, wire) => wire.SaveSnapshot = new() { Stale = save.Stale, Save = save.Save, Part = save.Part },
+            wire => new(wire.SaveSnapshot.Stale, wire.SaveSnapshot.Save, wire.SaveSnapshot.Part)),
+        Request<RestoreSnapshotRequest>(
+            RequestCase.Restore,
+            (restore, wire) => wire.Restore = SnapshotMap.To(restore.Step, restore.Payload),
+            wire => new(SnapshotMap.From(wire.Restore), Short(wire.Restore.Payload))),
+    ];
+
+    private static readonly ImmutableArray<Row<ServerReply, Proto.ForwardedReply>> _replies =
+    [
+        Reply<CommandReply>(
+            ReplyCase.Applied,
+            (applied, wire) => wire.Applied = new() { Index = applied.Index.Value, Result = Wrap(applied.Result) },
+            wire => new(new(wire.Applied.Index), wire.Applied.Result.Memory)),
+        Reply<QueryReply>(
+            ReplyCase.Queried,
+            (answer, wire) => wire.Queried = new() { Index = answer.Index.Value, Result = Wrap(answer.Result) },
+            wire => new(new(wire.Queried.Index), wire.Queried.Result.Memory)),
+        Reply<ErrorReply>(
+            ReplyCase.Error,
+            (error, wire) => wire.Error =
+                new() { Kind = (uint)error.Kind, Text = error.Text, Forwarded = error.Forwarded, Reason = (uint)error.Reason },
+            wire => From(wire.Error)),
+        Reply<DoneReply>(ReplyCase.Done, (_, wire) => wire.Done = new(), _ => new()),
+        Reply<SessionReply>(
+            ReplyCase.Session,
+            (opened, wire) => wire.Session = new() { Session = opened.Session.Value },
+            wire => new(new LogIndex(wire.Session.Session))),
+        Reply<RaftConfigurationReply>(
+            ReplyCase.RaftConfiguration,
+            (configuration, wire) => wire.RaftConfiguration = MembershipMap.To(configuration),
+            wire => MembershipMap.From(wire.RaftConfiguration)),
+        Reply<TransferLeadershipReply>(
+            ReplyCase.TransferLeadership,
+            (moved, wire) => wire.TransferLeadership = MembershipMap.To(moved),
+            wire => MembershipMap.From(wire.TransferLeadership)),
+        Reply<AutopilotConfigReply>(
+            ReplyCase.AutopilotConfig,
+            (config, wire) => wire.AutopilotConfig = new()
+            {
+                Config = AutopilotMap.To(config.Config),
+                CreateIndex = config.CreateIndex.Value,
+                ModifyIndex = config.ModifyIndex.Value,
+            },
+            wire => new(
+                AutopilotMap.From(wire.AutopilotConfig.Config),
+                new(wire.AutopilotConfig.CreateIndex),
+                new(wire.AutopilotConfig.ModifyIndex))),
+        Reply<SetAutopilotConfigReply>(
+            ReplyCase.SetAutopilotConfig,
+            (set, wire) => wire.SetAutopilotConfig = new() { Applied = set.Applied },
+            wire => new(wire.SetAutopilotConfig.Applied)),
+        Reply<AutopilotHealthReply>(
+            ReplyCase.AutopilotHealth,
+            (health, wire) => wire.AutopilotHealth = new() { State = health.State is { } state ? AutopilotMap.To(state) : null },
+            wire => new(wire.AutopilotHealth.State is { } state ? AutopilotMap.From(state) : null)),
+        Reply<AutopilotExplanationReply>(
+            ReplyCase.AutopilotExplanation,
+            (explained, wire) => wire.AutopilotExplanation = ExplanationMap.To(explained.Explanation),
+            wire => new(ExplanationMap.From(wire.AutopilotExplanation))),
+        Reply<RecordsReply>(
+            ReplyCase.Records, (records, wire) => wire.Records = RecordMap.To(records), wire => RecordMap.From(wire.Records)),
+        Reply<WriteRecordsReply>(
+            ReplyCase.WriteRecords,
+            (written, wire) => wire.WriteRecords = new() { Applied = written.Applied, Index = written.Index.Value },
+            wire => new(wire.WriteRecords.Applied, new(wire.WriteRecords.Index))),
+        Reply<SavedPartReply>(
+            ReplyCase.SavedPart, (part, wire) => wire.SavedPart = SnapshotMap.To(part), wire => SnapshotMap.From(wire.SavedPart)),
+    ];
+
     public static Proto.ForwardedRequest To(ForwardedRequest forwarded)
     {
         if (forwarded.Request.SizeProblem() is { } problem)
@@ -13,191 +154,106 @@ internal static class RequestMap
             throw new ArgumentException(problem, nameof(forwarded));
         }
 
-        return Fill(Envelope(forwarded), forwarded.Request)
+        Proto.ForwardedRequest result = new()
+        {
+            Command = To(forwarded.Command),
+            Term = forwarded.Term.Value,
+            TraceParent = forwarded.Request.TraceParent ?? "",
+        };
+        return Write(_requests, forwarded.Request, result)
             ?? throw new ArgumentException($"{forwarded.Request} is not in the schema", nameof(forwarded));
     }
 
-    /// <summary>Returns the size of a request on its way to the leader; 0 for one that never leaves its server.</summary>
-    public static int SizeOf(ServerRequest request) => Fill(new(), request)?.CalculateSize() ?? 0;
+    public static Proto.ForwardedReply To(ForwardedReply forwarded) =>
+        Write(_replies, forwarded.Reply, new() { Command = To(forwarded.Command), Term = forwarded.Term.Value })
+        ?? throw new ArgumentException($"{forwarded.Reply} is not in the schema", nameof(forwarded));
 
-    // Returns null for a request that is not in the schema.
-    private static Proto.ForwardedRequest? Fill(Proto.ForwardedRequest result, ServerRequest request)
+    public static ForwardedRequest From(Proto.ForwardedRequest forwarded)
     {
-        switch (request)
-        {
-            case ProposeRequest { Session: { } session } propose:
-                result.ProposeInSession = new()
-                {
-                    Payload = UnsafeByteOperations.UnsafeWrap(propose.Payload),
-                    Target = SessionMap.To(session),
-                };
-                break;
-            case ProposeRequest propose:
-                result.Propose = new() { Payload = UnsafeByteOperations.UnsafeWrap(propose.Payload) };
-                break;
-            case GetRaftConfigurationRequest get:
-                result.GetRaftConfiguration = new() { Stale = get.Stale };
-                break;
-            case RemoveServerRequest remove:
-                result.RemoveServer = To(remove);
-                break;
-            case GetAutopilotConfigRequest get:
-                result.GetAutopilotConfig = new() { Stale = get.Stale };
-                break;
-            case SetAutopilotConfigRequest set:
-                result.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas);
-                break;
-            case OpenSessionRequest open:
-                result.OpenSession = new() { Lifetime = open.Lifetime.Nanos };
-                break;
-            case KeepSessionRequest keep:
-                result.KeepSession = new() { Session = keep.Session.Value, OldestOpen = keep.OldestOpen };
-                break;
-            case CloseSessionRequest close:
-                result.CloseSession = new() { Session = close.Session.Value };
-                break;
-            case GetAutopilotHealthRequest:
-                result.GetAutopilotHealth = new();
-                break;
-            case GetAutopilotExplanationRequest:
-                result.GetAutopilotExplanation = new();
-                break;
-            case TransferLeadershipRequest transfer:
-                result.TransferLeadership = To(transfer);
-                break;
-            case GetRecordsRequest get:
-                result.GetRecords = RecordMap.To(get);
-                break;
-            case WriteRecordsRequest write:
-                result.WriteRecords = RecordMap.To(write.Writes);
-                break;
-            case SaveSnapshotRequest save:
-                result.SaveSnapshot = new() { Stale = save.Stale, Save = save.Save, Part = save.Part };
-                break;
-            case RestoreSnapshotRequest restore:
-                result.Restore = SnapshotMap.To(restore.Step, restore.Payload);
-                break;
-            case QueryRequest query:
-                result.Query = new() { Query = UnsafeByteOperations.UnsafeWrap(query.Query), Stale = query.Stale };
-                break;
-            default:
-                return null;
-        }
-
-        return result;
+        CommandId command = From(forwarded.Command);
+        ServerRequest request = Read(_requests, (int)forwarded.RequestCase, forwarded)
+            ?? throw new WireFormatException("the request is missing or of an unknown kind");
+        request = forwarded.TraceParent.Length == 0 ? request : request with { TraceParent = forwarded.TraceParent };
+        return new(command, request) { Term = new(forwarded.Term) };
     }
 
-    public static ForwardedRequest From(Proto.ForwardedRequest forwarded) =>
-        new(From(forwarded.Command), TracedRequest(forwarded)) { Term = new(forwarded.Term) };
+    public static ForwardedReply From(Proto.ForwardedReply forwarded)
+    {
+        CommandId command = From(forwarded.Command);
+        ServerReply reply = Read(_replies, (int)forwarded.ReplyCase, forwarded)
+            ?? throw new WireFormatException("the reply is missing or of an unknown kind");
+        return new(command, reply) { Term = new(forwarded.Term) };
+    }
 
-    public static Proto.CommandId To(in CommandId id) =>
+    /// <summary>Returns the size of a request on its way to the leader; 0 for one that never leaves its server.</summary>
+    public static int SizeOf(ServerRequest request) => Write(_requests, request, new())?.CalculateSize() ?? 0;
+
+    private static Proto.CommandId To(in CommandId id) =>
         new() { Origin = id.Origin.ToString(), Incarnation = id.Incarnation, Sequence = id.Sequence };
 
-    public static CommandId From(Proto.CommandId? id) => id is null
+    private static CommandId From(Proto.CommandId? id) => id is null
         ? throw new WireFormatException("the id of a request is missing")
         : new(WireText.Id(id.Origin), id.Incarnation, id.Sequence);
 
-    private static Proto.ForwardedRequest Envelope(ForwardedRequest forwarded) => new()
+    // An unknown kind from a later version is still an error, but this version cannot know whether anything was done.
+    private static ErrorReply From(Proto.ErrorReply error) => new(
+        error.Kind <= (uint)ServerErrorKind.SessionGone ? (ServerErrorKind)error.Kind : ServerErrorKind.OutcomeUnknown,
+        error.Text,
+        error.Forwarded)
     {
-        Command = To(forwarded.Command),
-        Term = forwarded.Term.Value,
-        TraceParent = forwarded.Request.TraceParent ?? "",
+        Reason = error.Reason <= (uint)ReasonCode.Unavailable ? (ReasonCode)error.Reason : ReasonCode.None,
     };
 
-    private static ServerRequest TracedRequest(Proto.ForwardedRequest forwarded)
-    {
-        ServerRequest request = Request(forwarded);
-        return forwarded.TraceParent.Length == 0 ? request : request with { TraceParent = forwarded.TraceParent };
-    }
-
-    private static ServerRequest Request(Proto.ForwardedRequest forwarded)
-    {
-        switch (forwarded.RequestCase)
-        {
-            case Proto.ForwardedRequest.RequestOneofCase.Propose:
-                return new ProposeRequest(Short(forwarded.Propose.Payload));
-            case Proto.ForwardedRequest.RequestOneofCase.ProposeInSession:
-                return new ProposeRequest(Short(forwarded.ProposeInSession.Payload))
-                {
-                    Session = SessionMap.From(forwarded.ProposeInSession.Target ?? new()),
-                };
-            case Proto.ForwardedRequest.RequestOneofCase.OpenSession:
-                return new OpenSessionRequest(new(forwarded.OpenSession.Lifetime));
-            case Proto.ForwardedRequest.RequestOneofCase.KeepSession:
-                return new KeepSessionRequest(new(forwarded.KeepSession.Session), forwarded.KeepSession.OldestOpen);
-            case Proto.ForwardedRequest.RequestOneofCase.CloseSession:
-                return new CloseSessionRequest(new(forwarded.CloseSession.Session));
-            case Proto.ForwardedRequest.RequestOneofCase.GetRaftConfiguration:
-                return new GetRaftConfigurationRequest(forwarded.GetRaftConfiguration.Stale);
-            case Proto.ForwardedRequest.RequestOneofCase.RemoveServer:
-                return From(forwarded.RemoveServer);
-            case Proto.ForwardedRequest.RequestOneofCase.GetAutopilotConfig:
-                return new GetAutopilotConfigRequest(forwarded.GetAutopilotConfig.Stale);
-            case Proto.ForwardedRequest.RequestOneofCase.SetAutopilotConfig:
-                Proto.SetAutopilotConfigRequest set = forwarded.SetAutopilotConfig;
-                return new SetAutopilotConfigRequest(AutopilotMap.From(set.Config), set.HasCas ? set.Cas : null);
-            case Proto.ForwardedRequest.RequestOneofCase.GetAutopilotHealth:
-                return new GetAutopilotHealthRequest();
-            case Proto.ForwardedRequest.RequestOneofCase.GetAutopilotExplanation:
-                return new GetAutopilotExplanationRequest();
-            case Proto.ForwardedRequest.RequestOneofCase.TransferLeadership:
-                return From(forwarded.TransferLeadership);
-            case Proto.ForwardedRequest.RequestOneofCase.GetRecords:
-                return RecordMap.From(forwarded.GetRecords);
-            case Proto.ForwardedRequest.RequestOneofCase.WriteRecords:
-                return new WriteRecordsRequest(RecordMap.From(forwarded.WriteRecords));
-            case Proto.ForwardedRequest.RequestOneofCase.SaveSnapshot:
-                Proto.SaveSnapshotRequest save = forwarded.SaveSnapshot;
-                return new SaveSnapshotRequest(save.Stale, save.Save, save.Part);
-            case Proto.ForwardedRequest.RequestOneofCase.Restore:
-                return new RestoreSnapshotRequest(SnapshotMap.From(forwarded.Restore), Short(forwarded.Restore.Payload));
-            case Proto.ForwardedRequest.RequestOneofCase.Query:
-                return new QueryRequest(Short(forwarded.Query.Query), forwarded.Query.Stale);
-            default:
-                throw new WireFormatException("the request is missing or of an unknown kind");
-        }
-    }
+    private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
     private static ReadOnlyMemory<byte> Short(ByteString bytes) => bytes.Length <= Limits.CommandBytesMax
         ? bytes.Memory
         : throw new WireFormatException($"a command or query of {bytes.Length} bytes");
 
-    // An empty id differs from a missing one: no server has an empty id, so removing by it finds nothing.
-    private static Proto.RemoveServerRequest To(RemoveServerRequest remove)
+    // Returns null for a kind without a row.
+    private static TMessage? Write<TValue, TMessage>(ImmutableArray<Row<TValue, TMessage>> rows, TValue value, TMessage message)
+        where TMessage : class
     {
-        Proto.RemoveServerRequest result = new() { OnlyFailed = remove.OnlyFailed };
-        if (remove.Id is { } id)
+        foreach (Row<TValue, TMessage> row in rows)
         {
-            result.Id = id;
+            if (row.Fits(value))
+            {
+                row.Write(value, message);
+                return message;
+            }
         }
 
-        if (remove.Address is { } address)
-        {
-            result.Address = address;
-        }
-
-        return result;
+        return null;
     }
 
-    private static Proto.TransferLeadershipRequest To(TransferLeadershipRequest transfer)
+    // Returns null for a field without a row.
+    private static TValue? Read<TValue, TMessage>(ImmutableArray<Row<TValue, TMessage>> rows, int field, TMessage message)
+        where TValue : class
     {
-        Proto.TransferLeadershipRequest result = new();
-        if (transfer.Id is { } id)
+        foreach (Row<TValue, TMessage> row in rows)
         {
-            result.Id = id;
+            if (row.Field == field)
+            {
+                return row.Read(message);
+            }
         }
 
-        if (transfer.Address is { } address)
-        {
-            result.Address = address;
-        }
-
-        return result;
+        return null;
     }
 
-    private static TransferLeadershipRequest From(Proto.TransferLeadershipRequest transfer) =>
-        new(transfer.HasId ? transfer.Id : null, transfer.HasAddress ? transfer.Address : null);
+    private static Row<ServerRequest, Proto.ForwardedRequest> Request<T>(
+        RequestCase field,
+        Action<T, Proto.ForwardedRequest> write,
+        Func<Proto.ForwardedRequest, T> read,
+        Func<T, bool>? fits = null)
+        where T : ServerRequest =>
+        new((int)field, value => value is T one && fits?.Invoke(one) != false, (value, wire) => write((T)value, wire), read);
 
-    private static RemoveServerRequest From(Proto.RemoveServerRequest remove) =>
-        new(remove.HasId ? remove.Id : null, remove.HasAddress ? remove.Address : null) { OnlyFailed = remove.OnlyFailed };
+    private static Row<ServerReply, Proto.ForwardedReply> Reply<T>(
+        ReplyCase field, Action<T, Proto.ForwardedReply> write, Func<Proto.ForwardedReply, T> read)
+        where T : ServerReply =>
+        new((int)field, static value => value is T, (value, wire) => write((T)value, wire), read);
+
+    private sealed record Row<TValue, TMessage>(
+        int Field, Func<TValue, bool> Fits, Action<TValue, TMessage> Write, Func<TMessage, TValue> Read);
 }

@@ -84,7 +84,7 @@ public static class WireCodec
         StatsRequest request => AutopilotMap.To(request),
         StatsReply reply => AutopilotMap.To(reply),
         ForwardedRequest request => RequestMap.To(request),
-        ForwardedReply reply => ReplyMap.To(reply),
+        ForwardedReply reply => RequestMap.To(reply),
         SnapshotRequest request => SnapshotMap.To(request),
         SnapshotChunk chunk => SnapshotMap.To(chunk),
         _ => throw new ArgumentException($"a message of kind {message.Kind} cannot be written", nameof(message)),

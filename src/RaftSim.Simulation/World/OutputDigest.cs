@@ -28,7 +28,7 @@ internal sealed class OutputDigest
         // These two are never forwarded, so they have no wire format.
         AgentReply agent => Of(agent),
         JoinReply join => Fold((ulong)join.Joined, (ulong)join.Error.Length, (ulong)join.Warning.Length),
-        ServerReply other => Of(ReplyMap.To(new ForwardedReply(default, other) { Term = default })),
+        ServerReply other => Of(RequestMap.To(new ForwardedReply(default, other) { Term = default })),
     };
 
     /// <summary>Returns the digest of a message and its envelope.</summary>
