@@ -1,7 +1,9 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Autopilot;
+using RaftSim.Http.Access;
 using RaftSim.Http.Nomad;
 using RaftSim.Server;
 using static RaftSim.Http.ApiCalls;
@@ -14,24 +16,37 @@ namespace RaftSim.Http;
 /// </summary>
 internal sealed class AgentApi(ApiCalls calls)
 {
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/status/leader", StatusLeaderAsync, AccessRights.None);
+        group.Serve("/v1/status/peers", StatusPeersAsync, AccessRights.None);
+        group.Serve("/v1/agent/members", MembersAsync, AccessRights.NodeRead);
+        group.Serve("/v1/agent/servers", ServersAsync, AccessRights.AgentRead);
+        group.Serve("/v1/agent/self", SelfAsync, AccessRights.AgentRead);
+        group.Serve("/v1/agent/health", HealthAsync, AccessRights.None);
+        group.Serve("/v1/regions", RegionsAsync, AccessRights.None);
+        group.Serve("/v1/nodes", NodesAsync, AccessRights.NodeRead);
+    }
+
     /// <summary><c>GET /v1/status/leader</c>: returns the Raft address of the leader.</summary>
-    public Task StatusLeaderAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
+    private Task StatusLeaderAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
         request,
         stale => new GetRaftConfigurationRequest(stale),
         reply => Json(request, json => json.Text(LeaderOf(reply)))));
 
     /// <summary><c>GET /v1/status/peers</c>: returns the Raft addresses of the configuration.</summary>
-    public Task StatusPeersAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
+    private Task StatusPeersAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
         request,
         stale => new GetRaftConfigurationRequest(stale),
         reply => List(request, reply.Servers.Select(server => server.Address.ToString()))));
 
     /// <summary><c>GET /v1/regions</c>: returns the only region.</summary>
-    public Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
+    private Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
         ReadInAnyRegionAsync(request, _ => List(request, [request.Server.Region])));
 
     /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no clients here that run jobs.</summary>
-    public Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
+    private Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
     {
         if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
         {
@@ -60,21 +75,21 @@ internal sealed class AgentApi(ApiCalls calls)
     });
 
     /// <summary><c>GET /v1/agent/members</c>: returns the servers that the queried one knows.</summary>
-    public Task MembersAsync(HttpContext context) => GetAsync(context, request =>
+    private Task MembersAsync(HttpContext context) => GetAsync(context, request =>
         ReadInAnyRegionAsync(request, reply => Answer.Json(AgentBody.Members(reply, request))));
 
     /// <summary><c>GET /v1/agent/servers</c>: returns the Raft addresses of the live servers.</summary>
-    public Task ServersAsync(HttpContext context) => GetAsync(context, request => AskLocallyAsync(request, reply => List(
+    private Task ServersAsync(HttpContext context) => GetAsync(context, request => AskLocallyAsync(request, reply => List(
         request, reply.Members.Where(member => member.Status == NodeStatus.Alive).Select(member => member.Address.ToString()))));
 
     /// <summary><c>GET /v1/agent/self</c>: returns the queried server itself, with current metrics.</summary>
-    public Task SelfAsync(HttpContext context) => GetAsync(context, request =>
+    private Task SelfAsync(HttpContext context) => GetAsync(context, request =>
         AskLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
 
     /// <summary>
     /// <c>GET /v1/agent/health</c>: answers with status 200 if there is a leader, else with 500 and the same body.
     /// </summary>
-    public Task HealthAsync(HttpContext context) => GetAsync(context, async request =>
+    private Task HealthAsync(HttpContext context) => GetAsync(context, async request =>
     {
         IReadOnlyList<string> types = request.Query.All("type");
         bool asksServer = types.Count == 0 || types.Contains("server", StringComparer.Ordinal);

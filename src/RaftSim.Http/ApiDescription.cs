@@ -1,4 +1,6 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
 
 namespace RaftSim.Http;
 
@@ -18,8 +20,12 @@ internal sealed class ApiDescription(ApiCalls calls)
         return text.ToArray();
     });
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group) =>
+        group.Serve("/v1/openapi.json", ReadAsync, AccessRights.None);
+
     /// <summary>Handles a request.</summary>
-    public Task ReadAsync(HttpContext context) => calls.ServeAsync(context, request => Task.FromResult(request.Method is "GET"
+    private Task ReadAsync(HttpContext context) => calls.ServeAsync(context, request => Task.FromResult(request.Method is "GET"
         ? Answer.Json(_text.Value)
         : ApiCalls.WrongMethod));
 }

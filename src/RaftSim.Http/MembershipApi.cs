@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
 using RaftSim.Server;
@@ -6,17 +7,25 @@ using static RaftSim.Http.ApiCalls;
 
 namespace RaftSim.Http;
 
-/// <summary>Lets servers join and leave through any server. The paths are mapped elsewhere.</summary>
+/// <summary>Lets servers join and leave through any server.</summary>
 internal sealed class MembershipApi(ApiCalls calls)
 {
     // Nomad's warning: it lets servers join without a token, but discourages it.
     private const string AnonymousJoin =
         "anonymous server join is deprecated and will be removed in a future version of Nomad";
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/agent/join", JoinAsync, AccessRights.None);
+        group.Serve("/v1/agent/force-leave", ForceLeaveAsync, AccessRights.AgentWrite);
+        group.Serve("/v1/agent/leave", LeaveAsync, AccessRights.AgentWrite);
+    }
+
     /// <summary>
     /// <c>PUT</c> or <c>POST /v1/agent/join</c>: joins the queried server and those at the addresses in one cluster.
     /// </summary>
-    public Task JoinAsync(HttpContext context) => WriteAsync(context, request =>
+    private Task JoinAsync(HttpContext context) => WriteAsync(context, request =>
     {
         IReadOnlyList<string> addresses = request.Query.All("address");
         if (addresses.Count == 0)
@@ -41,7 +50,7 @@ internal sealed class MembershipApi(ApiCalls calls)
     /// <c>PUT</c> or <c>POST /v1/agent/force-leave</c>: removes a failed server from the Raft configuration, or from those
     /// that autopilot has removed and that may return. An unknown server is not an error.
     /// </summary>
-    public Task ForceLeaveAsync(HttpContext context) => WriteAsync(context, async request =>
+    private Task ForceLeaveAsync(HttpContext context) => WriteAsync(context, async request =>
     {
         string? node = request.Query.NonEmpty("node");
         if (node is null)
@@ -73,7 +82,7 @@ internal sealed class MembershipApi(ApiCalls calls)
     /// <c>PUT</c> or <c>POST /v1/agent/leave</c>, as in Consul: the queried server leaves the cluster permanently and
     /// stops.
     /// </summary>
-    public Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
+    private Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
         AskAsync(request, new LeaveRequest(), (DoneReply _) => Answer.Empty(StatusCodes.Status200OK)));
 
     private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<Answer>> answer) => calls.ServeAsync(

@@ -1,18 +1,23 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
 using RaftSim.Http.Nomad;
 
 namespace RaftSim.Http;
 
 /// <summary>
-/// <c>GET /v1/metrics</c>: returns metrics as JSON in Nomad's format, or as Prometheus text. The path is mapped
-/// elsewhere.
+/// <c>GET /v1/metrics</c>: returns metrics as JSON in Nomad's format, or as Prometheus text.
 /// </summary>
 internal sealed class MetricsApi(ApiCalls calls, OperatorApiOptions options) : IDisposable
 {
     private readonly Lazy<PrometheusText> _prometheus = new(static () => new PrometheusText());
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group) =>
+        group.Serve("/v1/metrics", MetricsAsync, AccessRights.None);
+
     /// <summary>Handles a request.</summary>
-    public Task MetricsAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method is "GET"
+    private Task MetricsAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method is "GET"
         ? AnswerAsync(request)
         : Task.FromResult(ApiCalls.WrongMethod));
 

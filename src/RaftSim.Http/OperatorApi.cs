@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using RaftSim.Autopilot;
+using RaftSim.Http.Access;
 using RaftSim.Http.Go;
 using RaftSim.Http.Nomad;
 using RaftSim.Server;
@@ -9,7 +11,6 @@ namespace RaftSim.Http;
 
 /// <summary>
 /// Handles the requests of the operator API: checks the parameters in Nomad's order, queries the server, and replies.
-/// The paths are mapped elsewhere.
 /// </summary>
 internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
 {
@@ -30,8 +31,25 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
             AutopilotHealthBody.Encode(reply.State, isPretty),
             reply.State is { Healthy: true } ? StatusCodes.Status200OK : StatusCodes.Status429TooManyRequests));
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/operator/raft/configuration", RaftConfigurationAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/peer", RaftPeerAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/transfer-leadership", TransferLeadershipAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/", UnknownRaftPathAsync, AccessRights.None);
+        foreach (string folder in new[] { "/v1/operator/autopilot/", "/operator/autopilot/" })
+        {
+            group.Serve(
+                folder + "configuration", AutopilotConfigurationAsync, AccessRights.OperatorRead, AccessRights.OperatorWrite);
+            group.Serve(folder + "health", AutopilotHealthAsync, AccessRights.OperatorRead);
+            group.Serve(folder + "explain", AutopilotExplanationAsync, AccessRights.OperatorRead);
+            group.Serve(folder + "state", AutopilotStateAsync, AccessRights.OperatorRead);
+        }
+    }
+
     /// <summary><c>GET /v1/operator/raft/configuration</c>.</summary>
-    public Task RaftConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task RaftConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => _raftConfiguration.ReadAsync(request),
 
@@ -40,24 +58,24 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     });
 
     /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
-    public Task RaftPeerAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task RaftPeerAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "DELETE" => RemovePeerAsync(request),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
-    public Task TransferLeadershipAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task TransferLeadershipAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "PUT" or "POST" => TransferAsync(request),
         _ => Task.FromResult(WrongMethod),
     });
 
     /// <summary>Handles every other path below <c>/v1/operator/raft/</c>, with any method.</summary>
-    public Task UnknownRaftPathAsync(HttpContext context) => calls.ServeAsync(context, _ => Task.FromResult(NotFound));
+    private Task UnknownRaftPathAsync(HttpContext context) => calls.ServeAsync(context, _ => Task.FromResult(NotFound));
 
     /// <summary><c>GET</c> and <c>PUT …/autopilot/configuration</c>.</summary>
-    public Task AutopilotConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotConfiguration.ReadAsync(request),
         "PUT" => request.Denial is { } denial ? Task.FromResult(denial) : SetAutopilotConfigurationAsync(request),
@@ -68,7 +86,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <c>GET …/autopilot/health</c>: answers with status 200 if the cluster is healthy, else with 429. The answer
     /// always comes from the leader; <c>stale</c> is ignored.
     /// </summary>
-    public Task AutopilotHealthAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotHealthAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotHealth.ReadAsync(request),
         _ => Task.FromResult(NotFound),
@@ -78,7 +96,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <c>GET …/autopilot/explain</c>, which Nomad does not have. The answer always comes from the leader; <c>stale</c>
     /// is ignored.
     /// </summary>
-    public Task AutopilotExplanationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotExplanationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadAsync<AutopilotExplanationReply>(
             request,
@@ -96,7 +114,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <c>GET …/autopilot/state</c>, as in Consul: always answers with status 200. The answer always comes from the
     /// leader; <c>stale</c> is ignored.
     /// </summary>
-    public Task AutopilotStateAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotStateAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadAsync<AutopilotHealthReply>(
             request,

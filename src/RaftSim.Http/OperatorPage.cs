@@ -39,11 +39,11 @@ public static class OperatorPage
         ClusterWatch watch = new(found, services.GetService<TimeProvider>() ?? TimeProvider.System);
         lifetime.ApplicationStarted.Register(() => _ = watch.RunAsync(lifetime.ApplicationStopping));
         RouteGroupBuilder group = endpoints.MapGroup("");
-        OperatorEndpoints.Map(group, "/ui/", "state", new PageState(calls, watch, lifetime.ApplicationStopping).StateAsync);
+        group.Serve("/ui/state", new PageState(calls, watch, lifetime.ApplicationStopping).StateAsync, AccessRights.OperatorRead);
         RoutePattern files = RoutePatternFactory.Parse(
             "/ui/{**name}", defaults: null, new RouteValueDictionary { ["name"] = new ExactPath("/ui", isPrefix: true) });
         group.Map(files, FailureGuard.Around(new PageFiles(calls).FileAsync))
-            .WithDisplayName("/ui/*").WithMetadata(EndpointAccess.Of("/ui/"));
+            .WithDisplayName("/ui/*").WithMetadata(new EndpointAccess(AccessRights.None, AccessRights.None));
         return group;
     }
 }

@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Http.ApiCalls;
@@ -15,8 +17,12 @@ internal sealed class SnapshotApi(ApiCalls calls)
 {
     private const string DigestPrefix = "sha-256=";
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group) =>
+        group.Serve("/v1/operator/snapshot", SnapshotAsync, AccessRights.SnapshotSave, AccessRights.Management);
+
     /// <summary>Saves the state for GET, and restores it for PUT and POST.</summary>
-    public Task SnapshotAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task SnapshotAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadOptions.TryRead(request.Query, out bool isStale, out string error)
             ? SaveAsync(request, isStale) : BadRequest(error),

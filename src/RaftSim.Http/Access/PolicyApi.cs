@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using RaftSim.Server;
 using static RaftSim.Http.Access.AccessCalls;
 using static RaftSim.Http.Access.AccessRecords;
@@ -6,19 +7,26 @@ using static RaftSim.Http.Access.AccessRecords;
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// Writes, reads and deletes the policies of the cluster. A client token reads only its own. The paths are mapped elsewhere.
+/// Writes, reads and deletes the policies of the cluster. A client token reads only its own.
 /// </summary>
 /// <param name="calls">The steps that these endpoints share.</param>
 internal sealed class PolicyApi(AccessCalls calls)
 {
     private static readonly RecordWrite _deleted = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/acl/policies", PoliciesAsync, AccessRights.Valid);
+        group.Serve("/v1/acl/policy/", PolicyAsync, AccessRights.Valid, AccessRights.Management);
+    }
+
     /// <summary><c>GET /v1/acl/policies</c>.</summary>
-    public Task PoliciesAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
+    private Task PoliciesAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
         calls.ReadAsync(request, (known, caller) => List(request, known, caller)));
 
     /// <summary><c>/v1/acl/policy/NAME</c>. The name <c>self</c> is the list of a token's policies.</summary>
-    public Task PolicyAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
+    private Task PolicyAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
         (request.Method, NameIn(request, "/v1/acl/policy/")) switch
         {
             (_, "") => ApiCalls.BadRequest("Missing Policy Name"),

@@ -1,11 +1,12 @@
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using RaftSim.Server;
 using static RaftSim.Http.Access.AccessCalls;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>Creates, reads and deletes the tokens of the cluster. The paths are mapped elsewhere.</summary>
+/// <summary>Creates, reads and deletes the tokens of the cluster.</summary>
 /// <param name="calls">The steps that these endpoints share.</param>
 internal sealed class TokenApi(AccessCalls calls)
 {
@@ -13,8 +14,18 @@ internal sealed class TokenApi(AccessCalls calls)
 
     private static readonly RecordWrite _deleted = new(AccessRecords.TokenDeleted, ReadOnlyMemory<byte>.Empty);
 
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/acl/bootstrap", BootstrapAsync, AccessRights.None);
+        group.Serve("/v1/acl/tokens", TokensAsync, AccessRights.Management);
+        group.Serve("/v1/acl/token", NewTokenAsync, AccessRights.Management);
+        group.Serve("/v1/acl/token/self", OwnTokenAsync, AccessRights.Valid);
+        group.Serve("/v1/acl/token/", TokenAsync, AccessRights.Valid, AccessRights.Management);
+    }
+
     /// <summary><c>PUT</c> or <c>POST /v1/acl/bootstrap</c>: creates the first management token. This works only once.</summary>
-    public Task BootstrapAsync(HttpContext context) => calls.ServeAsync(context, "PUT POST", request =>
+    private Task BootstrapAsync(HttpContext context) => calls.ServeAsync(context, "PUT POST", request =>
         BodyReader.CanHaveBody(context)
             ? calls.WithBodyAsync(
                 request,
@@ -24,7 +35,7 @@ internal sealed class TokenApi(AccessCalls calls)
             : BootstrapAsync(request, NewSecret()));
 
     /// <summary><c>GET /v1/acl/tokens</c>.</summary>
-    public Task TokensAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
+    private Task TokensAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
         calls.ReadAsync(request, (known, _) => request.Query.NonEmpty("filter") is not null
             ? new(null, static () => Bad("filter is not supported: use prefix, or filter the reply"))
             : new(known.TokenIndex, () =>
@@ -35,17 +46,17 @@ internal sealed class TokenApi(AccessCalls calls)
             })));
 
     /// <summary><c>PUT</c> or <c>POST /v1/acl/token</c>: creates a token, or changes the one that the body names.</summary>
-    public Task NewTokenAsync(HttpContext context) => calls.ServeAsync(context, "PUT POST", request => PutAsync(request, null));
+    private Task NewTokenAsync(HttpContext context) => calls.ServeAsync(context, "PUT POST", request => PutAsync(request, null));
 
     /// <summary><c>GET /v1/acl/token/self</c>: the token that the request carries.</summary>
-    public Task OwnTokenAsync(HttpContext context) => calls.ServeAsync(
+    private Task OwnTokenAsync(HttpContext context) => calls.ServeAsync(
         context,
         "GET",
         request => calls.ReadAsync(request, (_, caller) => Find(request, caller.Token!, caller)),
         isAlwaysOn: true);
 
     /// <summary><c>/v1/acl/token/ACCESSOR</c>. A client token may read only itself.</summary>
-    public Task TokenAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
+    private Task TokenAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
         (request.Method, NameIn(request, "/v1/acl/token/")) switch
         {
             (_, "") => ApiCalls.BadRequest("Missing Token Accessor"),

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using RaftSim.Http.Access;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Http.ApiCalls;
@@ -136,8 +137,8 @@ internal static class LabEndpoints
         AnyServer any = new(server, lab);
         ApiCalls calls = OperatorEndpoints.CallsOf(endpoints, any, nameof(MapClusterLab));
         HttpLimits limits = endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Limits ?? new();
-        OperatorEndpoints.Map(
-            endpoints.MapGroup(""), "/ui/", "lab", new LabApi(calls, new BodyReader(limits), lab).LabAsync);
+        LabApi api = new(calls, new BodyReader(limits), lab);
+        endpoints.MapGroup("").Serve("/ui/lab", api.LabAsync, AccessRights.OperatorRead, AccessRights.OperatorWrite);
         return any;
     }
 }

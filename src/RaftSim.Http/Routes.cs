@@ -1,0 +1,32 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Patterns;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Http;
+
+/// <summary>Maps paths to their handlers. No path can be mapped without the rights that it needs.</summary>
+internal static class Routes
+{
+    /// <summary>
+    /// Maps a path for every method. Handlers check the method themselves, because routing would answer a wrong one with its own
+    /// 405 and Allow header.
+    /// </summary>
+    /// <param name="group">The group that gets the endpoint.</param>
+    /// <param name="path">The path. One that ends with a slash includes everything below it.</param>
+    /// <param name="handler">Answers the requests.</param>
+    /// <param name="read">The right that GET needs.</param>
+    /// <param name="write">The right that all other methods need, if it is another one.</param>
+    public static void Serve(
+        this RouteGroupBuilder group, string path, RequestDelegate handler, AccessRights read, AccessRights? write = null)
+    {
+        bool isPrefix = path.EndsWith('/');
+        RoutePattern pattern = RoutePatternFactory.Parse(
+            path[..(path.LastIndexOf('/') + 1)] + (isPrefix ? "{**name}" : "{name}"),
+            defaults: null,
+            parameterPolicies: new RouteValueDictionary { ["name"] = new ExactPath(path, isPrefix) });
+        group.Map(pattern, FailureGuard.Around(handler))
+            .WithDisplayName(isPrefix ? path + "*" : path).WithMetadata(new EndpointAccess(read, write ?? read));
+    }
+}
