@@ -1,0 +1,56 @@
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests how a server looks for its cluster, and what it makes of the announcements of others.</summary>
+public sealed class DiscoveryTests
+{
+    // Goal: an empty server asks every other listed server for an answer, once in each interval.
+    [Fact]
+    public void An_empty_server_announces_itself_to_all_listed_servers()
+    {
+        PartsRig rig = new();
+
+        Assert.False(rig.Discovery.Tick(rig.Now));
+
+        Assert.Equal(["a2", "a3"], rig.Sent.Select(static sent => sent.ToAddress.Value));
+        Assert.All(rig.Sent, static sent => Assert.True(sent.Message.Body is Announcement { WantsAnswer: true, IsEmpty: true }));
+        Assert.Equal(rig.Now + rig.Self.Options.AnnounceInterval, rig.Discovery.NextDeadline);
+    }
+
+    // Goal: only a server of this cluster at its configured address is a member, and one of another cluster is ignored.
+    [Fact]
+    public void Announcements_are_sorted_by_their_sender()
+    {
+        PartsRig rig = new(nonVoters: [2]);
+
+        Assert.Equal(AnnouncementOutcome.FromMember, rig.Hear(PartsRig.From(2, PartsRig.Cluster)));
+        Assert.Equal(AnnouncementOutcome.FromOutsider, rig.Hear(PartsRig.From(2, PartsRig.Cluster, address: "a9")));
+        Assert.Equal(AnnouncementOutcome.FromOutsider, rig.Hear(PartsRig.From(3)));
+        Assert.Equal(AnnouncementOutcome.None, rig.Hear(PartsRig.From(3, new ClusterId(8, 8))));
+        Assert.Equal(ReasonCode.OtherCluster, Assert.Single(rig.Events).Code.Reason);
+    }
+
+    // Goal: a cluster that writes to the former server at this address is joined, but only while it keeps writing.
+    [Fact]
+    public void An_empty_server_asks_its_former_cluster_until_that_falls_silent()
+    {
+        PartsRig rig = new();
+
+        rig.Discovery.Strays.Handle(PartsRig.From(9, PartsRig.Cluster) with { To = new("former") }, rig.Now);
+        rig.Discovery.Tick(rig.Now);
+
+        Assert.False(rig.Discovery.Joining.MayForm);
+        Assert.Contains(rig.Sent, static sent => sent is
+        {
+            ToAddress.Value: "a9", Message.Body: Announcement { Intent: JoinIntent.Asks },
+        });
+
+        rig.Sent.Clear();
+        rig.Now += rig.Self.Options.FailureTimeout * 3;
+        rig.Discovery.Tick(rig.Now);
+
+        Assert.True(rig.Discovery.Joining.MayForm);
+        Assert.Equal(["a2", "a3"], rig.Sent.Select(static sent => sent.ToAddress.Value));
+    }
+}

@@ -1,0 +1,98 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests how a term of leadership begins and ends, and when a leader changes the configuration.</summary>
+public sealed class LeadershipTests
+{
+    // Goal: a term begins once, the leader becomes ready once, and it writes the first settings once, before autopilot starts.
+    [Fact]
+    public void A_new_leader_writes_the_first_settings_and_starts_autopilot()
+    {
+        PartsRig rig = new(nonVoters: []);
+        Leadership leadership = rig.Leadership;
+        Assert.False(leadership.TryChangeTerm(rig.Now));
+        rig.Elect();
+
+        Assert.Equal([true, false], [leadership.TryChangeTerm(rig.Now), leadership.TryChangeTerm(rig.Now)]);
+        Assert.False(leadership.Act(rig.Now));
+        Assert.Equal([true, false], [leadership.TryBecomeReady(rig.Now), leadership.TryBecomeReady(rig.Now)]);
+        Assert.Equal([true, false], [leadership.Act(rig.Now), leadership.Act(rig.Now)]);
+        Assert.Equal(MonoTime.Never, leadership.NextDeadline);
+
+        rig.Settle();
+        leadership.Act(rig.Now);
+
+        Assert.Single(rig.Events, static happened => happened.Kind == ServerEventKind.AutopilotConfigChanged);
+        Assert.True(leadership.Autopilot.Driver.IsRunning);
+    }
+
+    // Goal: nothing of a term outlives it: no autopilot, no deadline, no admission.
+    [Fact]
+    public void A_deposed_leader_stops_its_duties()
+    {
+        PartsRig rig = Leading([2]);
+        RaftMessage heartbeat = new() { Kind = RaftMessageKind.Heartbeat, From = new("s2"), To = new("s1"), Term = new(9) };
+
+        rig.Self.Raft.Receive(heartbeat, rig.Now);
+
+        Assert.True(rig.Leadership.TryChangeTerm(rig.Now));
+        Assert.Equal((null, MonoTime.Never), (rig.Leadership.Term, rig.Leadership.NextDeadline));
+        Assert.Null(rig.Leadership.Autopilot.StateAt(rig.Now));
+        rig.Welcome(PartsRig.From(3));
+        Assert.Equal(["s1", "s2"], Members(rig));
+    }
+
+    // Goal: a listed server is added without a vote, and an unlisted one that does not ask is not added.
+    [Fact]
+    public void A_leader_admits_listed_servers()
+    {
+        PartsRig rig = Leading([]);
+
+        rig.Welcome(PartsRig.From(9));
+        rig.Welcome(PartsRig.From(2));
+
+        Assert.Equal(["s1", "s2"], Members(rig));
+        Assert.Equal(1, rig.Self.Raft.Configuration.VoterCount);
+        Assert.Contains(rig.Events, static happened => happened.Code.Reason == ReasonCode.NotListed);
+    }
+
+    // Goal: a server with the address or the name of a member replaces it only after that member has failed.
+    [Theory]
+    [InlineData("a2", "s3", ReasonCode.SameAddress)]
+    [InlineData("a3", "s2", ReasonCode.SameName)]
+    public void A_former_self_is_removed_only_after_it_has_failed(string address, string name, ReasonCode reason)
+    {
+        PartsRig rig = Leading([2]);
+        rig.Hear(PartsRig.From(2, PartsRig.Cluster));
+        Envelope successor = PartsRig.From(3, address: address, name: name);
+
+        rig.Welcome(successor);
+        Assert.Equal(["s1", "s2"], Members(rig));
+
+        rig.Now += rig.Self.Options.FailureTimeout * 2;
+        rig.Welcome(successor);
+        Assert.Equal(["s1"], Members(rig));
+        Assert.Contains(
+            new(EventAction.ReplaceServer, EventPhase.Issued, reason), rig.Events.Select(static happened => happened.Code));
+
+        rig.Welcome(successor);
+        Assert.Equal(["s1", "s3"], Members(rig));
+    }
+
+    private static PartsRig Leading(int[] nonVoters)
+    {
+        PartsRig rig = new(nonVoters);
+        rig.Elect();
+        Assert.True(rig.Leadership.TryChangeTerm(rig.Now) && rig.Leadership.TryBecomeReady(rig.Now));
+        rig.Leadership.Act(rig.Now);
+        rig.Settle();
+        rig.Leadership.Act(rig.Now);
+        Assert.True(rig.Leadership.Autopilot.Driver.IsRunning);
+        return rig;
+    }
+
+    private static IEnumerable<string> Members(PartsRig rig) =>
+        rig.Self.Raft.Configuration.Servers.ToArray().Select(static server => server.Id.ToString());
+}

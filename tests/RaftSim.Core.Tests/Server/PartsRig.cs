@@ -1,0 +1,156 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Storage;
+using RaftSim.Wire;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>
+/// Discovery and leadership of the server s1 without a <see cref="ServerNode"/>. The servers s1 to s3 are listed, at a1 to a3.
+/// The rig records what the parts send and report, and every write is durable at once.
+/// </summary>
+internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
+{
+    public static readonly ClusterId Cluster = new(7, 7);
+
+    private readonly Applier _applier;
+    private readonly StatusChanges _changes;
+
+    /// <summary>Starts with an empty log, or as the only voter of a cluster with the given non-voters.</summary>
+    public PartsRig(int[]? nonVoters = null)
+    {
+        ServerOptions options = new()
+        {
+            Name = "s1",
+            Address = new("a1"),
+            WallClockOrigin = default,
+            Peers = [new("s1", new("a1")), new("s2", new("a2")), new("s3", new("a3"))],
+        };
+        Self = new ThisServer(options, engine: null);
+        Reporter events = new(Self, this);
+        Identities identities = new(new Prng(1));
+        MemberDirectory members = new(Self, events, 0);
+        ServerOutbox outbox = new(Self, members, this);
+        Departure departure = new(Self, events);
+        Callers callers = new(events, outbox, departure);
+        DurableLog log = new(Self, events, new Shutdown(Self, events, callers, departure), identities, this);
+        Compatibility compatibility = new(Self, members, callers);
+        _applier = new Applier(Self, events, callers, new LostWrites(Self, callers.Pending), this);
+        Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
+        Leadership = new Leadership(
+            Self, events, identities, members, outbox, callers, new StatusReports(Self, members, outbox, log), _applier,
+            compatibility, Discovery);
+        _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
+
+        RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters);
+        Self.Identify(new("s1"), new(0, 1));
+        Self.EnterCluster(recovered.Cluster, isSaved: true);
+        Self.Start(new RaftNode(options.Raft with { Self = Self.Id }, recovered, new Prng(2), Now), Now);
+        _changes.Start();
+        members.Start(Now);
+        Discovery.Start(Now);
+    }
+
+    public MonoTime Now { get; set; }
+
+    public ThisServer Self { get; }
+
+    public Discovery Discovery { get; }
+
+    public Leadership Leadership { get; }
+
+    public List<Envelope> Sent { get; } = [];
+
+    public List<ServerEvent> Events { get; } = [];
+
+    /// <summary>Returns the announcement of a server, by default from its own address and with its own name.</summary>
+    public static Envelope From(int server, ClusterId cluster = default, string? address = null, string? name = null) => new()
+    {
+        Cluster = cluster,
+        From = new($"s{server}"),
+        FromDisk = new(0, (ulong)server),
+        FromAddress = new(address ?? $"a{server}"),
+        ToAddress = new("a1"),
+        Lane = Lane.Datagram,
+        Message = ServerMessage.Of(new Announcement
+        {
+            Name = name ?? $"s{server}",
+            Region = "global",
+            Version = "1.0.0",
+            RaftProtocol = AutopilotView.RaftProtocol,
+            IsEmpty = cluster.IsNone,
+            PeerListHash = 0,
+            Intent = JoinIntent.None,
+        }),
+    };
+
+    public AnnouncementOutcome Hear(in Envelope envelope) => Discovery.Hear(envelope, (Announcement)envelope.Message.Body!, Now);
+
+    /// <summary>Passes an announcement to both parts, as the facade does for a server outside the configuration.</summary>
+    public void Welcome(in Envelope envelope)
+    {
+        Assert.Equal(AnnouncementOutcome.FromOutsider, Hear(envelope));
+        Leadership.Welcome(envelope, (Announcement)envelope.Message.Body!, Now);
+        Settle();
+    }
+
+    /// <summary>Lets s1 win an election, which <see cref="Leadership"/> has not seen yet.</summary>
+    public void Elect()
+    {
+        Self.Raft.Campaign(Now);
+        Settle();
+        Assert.Equal(RaftRole.Leader, Self.Raft.Role);
+    }
+
+    /// <summary>Stores, commits and applies all that the consensus has appended.</summary>
+    public void Settle()
+    {
+        while (Self.Raft.TryTakeReady(out Ready ready))
+        {
+            foreach (ReadOnlyMemory<LogEntry> entries in ready.Committed)
+            {
+                _applier.Commit(entries.Span);
+            }
+
+            if (ready.Write is { } batch)
+            {
+                Self.Raft.WriteCompleted(batch.Sequence, Now);
+            }
+
+            _applier.Flush(Now);
+        }
+
+        _changes.Report(Now);
+    }
+
+    public bool TrySend(in Envelope envelope)
+    {
+        Sent.Add(envelope);
+        return true;
+    }
+
+    public void Raised(in ServerEvent serverEvent) => Events.Add(serverEvent);
+
+    public void Replied(ulong requestId, ServerReply reply) => throw new NotSupportedException();
+
+    public void Submit(in DiskOp op) => throw new NotSupportedException();
+
+    public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) => throw new NotSupportedException();
+
+    public void Submit(in SnapshotOp op) => throw new NotSupportedException();
+
+    public void Query(ulong number, ReadOnlyMemory<byte> query) => throw new NotSupportedException();
+
+    private static RecoveredState Formed(int[] nonVoters)
+    {
+        Configuration configuration = new([.. nonVoters.Prepend(1).Select(static server => new ConfiguredServer(
+            new($"s{server}"), new($"a{server}"), new(0, (ulong)server),
+            server == 1 ? Suffrage.Voter : Suffrage.NonVoter, new(1)))]);
+        return new RecoveredState
+        {
+            Cluster = Cluster,
+            HardState = new(new(1), default),
+            Entries = [new(new(1), new(1), EntryKind.Configuration, WireCodec.Configurations.Encode(configuration))],
+        };
+    }
+}
