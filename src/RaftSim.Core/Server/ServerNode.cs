@@ -79,7 +79,7 @@ public sealed class ServerNode
         _engine = engine;
         _prng = prng;
 
-        _self = new ThisServer(options, engine);
+        _self = new ThisServer(options, engine, now);
         _events = new Reporter(_self, events);
         Identities identities = new(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, identities.FirstRound);

@@ -26,7 +26,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
             WallClockOrigin = default,
             Peers = [new("s1", new("a1")), new("s2", new("a2")), new("s3", new("a3"))],
         };
-        Self = new ThisServer(options, engine: null);
+        Self = new ThisServer(options, engine: null, Now);
         Reporter events = new(Self, this);
         Identities identities = new(new Prng(1));
         MemberDirectory members = new(Self, events, 0);

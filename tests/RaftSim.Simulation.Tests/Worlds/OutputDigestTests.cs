@@ -96,7 +96,8 @@ public sealed class OutputDigestTests
             .Select(static one => (one.Field, (object)(ReadOnlyMemory<LogEntry>)(LogEntry[])one.Variant)),
         IReadOnlyDictionary<string, string> tags =>
             [(field, new SortedDictionary<string, string>(tags.ToDictionary(), StringComparer.Ordinal) { ["new"] = "tag" })],
-        Array { Length: > 0 } list => Variants(list.GetValue(0), field).Select(one => (one.Field, WithFirst(list, one.Variant))),
+        Array { Length: > 0 } list => Variants(list.GetValue(0), field)
+            .Select(one => (one.Field, (object)WithFirst(list, one.Variant))),
         Array => [],
         Configuration => [(field, Configuration.Empty)],
         ServerMessage { Body: { } body } => Variants(body, field)
@@ -129,7 +130,7 @@ public sealed class OutputDigestTests
         return copy;
     }
 
-    private static object WithFirst(Array list, object first)
+    private static Array WithFirst(Array list, object first)
     {
         Array copy = (Array)list.Clone();
         copy.SetValue(first, 0);

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 /// <summary>What every part of a server needs to know about it: settings, identity, cluster, consensus and wall clock.</summary>
 /// <param name="options">The settings.</param>
 /// <param name="engine">Creates the consensus; <see langword="null"/> for the built-in one.</param>
-internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine)
+/// <param name="createdAt">The time.</param>
+internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine, MonoTime createdAt)
 {
     private IConsensus? _raft;
     private WallTime _wallClockOrigin = options.WallClockOrigin;
@@ -45,7 +46,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>Whether the log has no entry, because the server has never belonged to a cluster.</summary>
     public bool IsEmpty => Raft.LastIndex == LogIndex.Zero;
 
-    public MonoTime StartedAt { get; private set; }
+    /// <summary>When the consensus first started; until then, when the server was created.</summary>
+    public MonoTime StartedAt { get; private set; } = createdAt;
 
     /// <summary>The last index that the log had at the start.</summary>
     public LogIndex RecoveredThrough { get; private set; }

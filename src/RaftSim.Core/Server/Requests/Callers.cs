@@ -1,5 +1,3 @@
-using RaftSim.Raft;
-
 namespace RaftSim.Server;
 
 /// <summary>Holds the requests that have not been answered yet, and gives each caller its one answer.</summary>

@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Storage;
 
 namespace RaftSim.Server;
