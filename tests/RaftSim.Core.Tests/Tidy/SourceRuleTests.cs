@@ -88,6 +88,7 @@ public sealed class SourceRuleTests
     [Theory]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Raft;", false)]
     [InlineData("src/RaftSim.Core/A.cs", "namespace RaftSim;", false)]
+    [InlineData("src/RaftSim.Core/Server/Local/A.cs", "namespace RaftSim.Server;", false)]
     [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim.Http.Nomad;", false)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Core.Raft;", true)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim;", true)]

@@ -42,8 +42,8 @@ internal static partial class SourceRules
     public static IEnumerable<string> MachinePaths(string file, string[] lines) => Where(file, lines, Home().IsMatch);
 
     /// <summary>
-    /// Finds a namespace that is not that of the folder. Outside of Core a folder may also group files of the namespace
-    /// around it.
+    /// Finds a namespace that is not that of the folder. A folder may also group files of the namespace around it, unless
+    /// that is the root.
     /// </summary>
     public static IEnumerable<string> OtherNamespace(string file, string[] lines)
     {
@@ -52,7 +52,7 @@ internal static partial class SourceRules
         bool isCore = folder.StartsWith("RaftSim.Core", StringComparison.Ordinal);
         string expected = isCore ? "RaftSim" + folder["RaftSim.Core".Length..] : folder;
         string found = declared?["namespace ".Length..].TrimEnd(';') ?? expected;
-        bool isAround = !isCore && found != "RaftSim" && expected.StartsWith($"{found}.", StringComparison.Ordinal);
+        bool isAround = found != "RaftSim" && expected.StartsWith($"{found}.", StringComparison.Ordinal);
         return found == expected || isAround ? [] : [$"{file}: {found} is not {expected}"];
     }
 
