@@ -107,7 +107,7 @@ class Trial:
         nomad = self.clusters[0]
         for ours in self.clusters[1:]:
             restore(nomad, ours, "failed to decode snapshot metadata")
-            restore(ours, nomad, "an archive of Nomad")
+            restore(ours, nomad, "it is a Nomad archive")
 
     def judge(self, sequence, results, role, circumstance=""):
         for cluster, answers in zip(self.clusters[1:], results[1:]):
