@@ -37,7 +37,7 @@ internal sealed record PageBlock(string Page, int Line, string Language, string 
         ];
     }
 
-    /// <summary>Returns the value of a part of the note, whose form is <c>name: value; name: value</c>, or null.</summary>
+    /// <summary>Returns one value of a note such as <c>name: value; name: value</c>, or null.</summary>
     public string? Noted(string name) => Note.Split("; ")
         .FirstOrDefault(part => part.StartsWith(name + ": ", StringComparison.Ordinal))?[(name.Length + 2)..];
 }
