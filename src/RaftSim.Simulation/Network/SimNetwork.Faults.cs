@@ -23,6 +23,9 @@ public sealed partial class SimNetwork
     /// <summary>Called for every message that a server tries to send, before the network can refuse it.</summary>
     internal SentHandler? Offered { get; init; }
 
+    /// <summary>Called when a server reports that its messages to an address reach the wrong server.</summary>
+    internal Action<int, ServerAddress>? Rerouted { get; init; }
+
     /// <summary>Decides whether a fault that was drawn for a message takes place. Null: it always does.</summary>
     internal NoiseHandler? Decided { get; init; }
 

@@ -347,6 +347,13 @@ public sealed partial class SimNetwork
     private sealed class Port(SimNetwork network, int server) : ITransport
     {
         public bool TrySend(in Envelope envelope) => network.Send(server, envelope);
+
+        // Each simulated address has one record.
+        public bool Reroute(ServerAddress address)
+        {
+            network.Rerouted?.Invoke(server, address);
+            return false;
+        }
     }
 
     // The addresses that servers have left, with the last server at each.

@@ -15,6 +15,9 @@ internal sealed class OutputDigest
 {
     private readonly ArrayBufferWriter<byte> _encoded = new();
 
+    /// <summary>Returns the digest of an id or an address, which continues another digest.</summary>
+    public static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
+
     /// <summary>Returns the digest of an event.</summary>
     public static ulong Of(in ServerEvent happened) => Of(
         happened.Subject.ToString(),
@@ -66,8 +69,6 @@ internal sealed class OutputDigest
 
     // The checksum takes a fraction of the time of TraceHash.Of, and there is one for every message.
     private static ulong Of(ReadOnlySpan<byte> bytes) => ((ulong)bytes.Length << 32) | Crc32C.Compute(bytes);
-
-    private static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
 
     private static ulong Fold(params ReadOnlySpan<ulong> numbers)
     {

@@ -71,16 +71,7 @@ public sealed partial class SimWorld
             peers[i] = new ListedPeer($"s{i}", addresses[i]);
         }
 
-        Network = new SimNetwork(Timeline, seed, addresses, _faults)
-        {
-            Options = Options.Network,
-            EncodesMessages = Options.EncodesMessages,
-            Offered = NoteSent,
-            Watched = Observe,
-            Decided = Befalls,
-            Reporting = from => NoteReport(At(from)),
-            Hears = number => At(number).IsUp,
-        };
+        Network = NewNetwork(addresses);
         _servers = new SimServer[servers];
         LastObservedIndex shown = new();
         _linearizability = new Linearizability(_history, shown);
@@ -279,4 +270,16 @@ public sealed partial class SimWorld
         Rule.RequireServer(server, _servers.Length + _copies.Count, name);
         return At(server);
     }
+
+    private SimNetwork NewNetwork(ServerAddress[] addresses) => new(Timeline, Seed, addresses, _faults)
+    {
+        Options = Options.Network,
+        EncodesMessages = Options.EncodesMessages,
+        Offered = NoteSent,
+        Rerouted = (from, address) => _hash.Add(OutputDigest.Of(address.ToString(), (ulong)from)),
+        Watched = Observe,
+        Decided = Befalls,
+        Reporting = from => NoteReport(At(from)),
+        Hears = number => At(number).IsUp,
+    };
 }

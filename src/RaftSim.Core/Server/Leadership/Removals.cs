@@ -4,7 +4,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-// A server leaves the Raft configuration for one of four reasons, and only through this class:
+// A leader removes a server from the Raft configuration for one of four reasons, and only through this class:
 //
 // 1. An operator asks for it, or the server itself leaves (Remove). A voter goes only if a majority of the remaining voters
 //    has answered since the request. With "only if failed", the server must be silent for an election timeout after the
@@ -16,7 +16,9 @@ namespace RaftSim.Server;
 // 3. It has failed, and a server with its id, address or name asks for admission (TryReplace).
 // 4. It has failed, and another member has moved to its address (TryDispossess).
 //
-// The first is for good. After the others the server is remembered as absent, and is admitted again when it returns.
+// After the first, the server is forgotten: it is admitted again only if it asks or the leader lists it. After the others, it is
+// remembered as absent, and is admitted again when it returns. Without a leader, only an operator's recovery of the stopped
+// servers removes any: MembershipRecovery.
 
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
 internal sealed class Removals(ThisServer self, MemberDirectory members, Callers callers, ConfigurationChanges changes)
@@ -36,7 +38,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
             // An operator gives up a server that autopilot has removed.
             if (request.Id is { Length: > 0 } id && self.Raft.Configuration.FindAbsent(new(id)) is not null)
             {
-                RemoveForGood(pending, new ServerId(id), now);
+                RemoveOnRequest(pending, new ServerId(id), now);
                 return;
             }
 
@@ -48,7 +50,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         }
         else if (!request.OnlyFailed || HasFailed(pending, server, now))
         {
-            RemoveForGood(pending, server.Id, now);
+            RemoveOnRequest(pending, server.Id, now);
         }
     }
 
@@ -130,7 +132,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     private static ConfigurationChange ForNow(ServerId server) =>
         new(ConfigurationChangeKind.Remove, server) { MayReturn = true };
 
-    private void RemoveForGood(PendingRequest pending, ServerId server, MonoTime now)
+    private void RemoveOnRequest(PendingRequest pending, ServerId server, MonoTime now)
     {
         ProposeOutcome outcome = changes.Propose(new(ConfigurationChangeKind.Remove, server), now, isWanted: true);
         switch (outcome.Result)

@@ -78,9 +78,11 @@ internal sealed class RequestTable(
             case GetAutopilotExplanationRequest:
                 callers.Complete(pending, leadership.Autopilot.Explain(now));
                 break;
-            default:
+            case { IsWrite: false }:
                 reads.Begin(pending, now);
                 break;
+            default:
+                throw new InvariantException($"no part serves a {pending.Request.GetType().Name}");
         }
     }
 
