@@ -187,8 +187,8 @@ public sealed class LocalClusterTests
         // The dead server is pruned in its time, and all the while the stranger has been asking to be let in.
         await Quick.HealthAsync(cluster, leader, state => state.Servers.Count == 2
             && told.Any(text => text.StartsWith("Refused", StringComparison.Ordinal)
-                && text.Contains("is not let in", StringComparison.Ordinal)));
-        Assert.DoesNotContain(told, text => text.Contains("comes in its place", StringComparison.Ordinal));
+                && text.Contains("is not admitted", StringComparison.Ordinal)));
+        Assert.DoesNotContain(told, text => text.Contains("with another data folder", StringComparison.Ordinal));
         Assert.DoesNotContain(told, text => text.Contains("added as a non-voter", StringComparison.Ordinal));
     }
 

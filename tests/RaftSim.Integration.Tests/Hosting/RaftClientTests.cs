@@ -94,7 +94,7 @@ public sealed class RaftClientTests
         LocalServer follower = cluster.Servers.First(server => server != leader);
         RaftRequestException failure = await FailureOfAsync(new RaftClient(follower).QueryAsync(_question));
         Assert.Equal(
-            "an answer of 16777216 bytes: a server that does not lead can pass on at most 16711680", failure.Message);
+            "an answer of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
     }
 
     // Goal: a command that no server accepts is refused before it is sent, in a session as well.

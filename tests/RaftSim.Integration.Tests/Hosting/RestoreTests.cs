@@ -89,7 +89,7 @@ public sealed class RestoreTests
         ErrorReply refused = await Quick.UntilAsync(cluster, async () =>
             await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)) is ErrorReply { Kind: not ServerErrorKind.NoLeader } error
                 ? error : null);
-        Assert.StartsWith("the restore was dropped", refused.Text, StringComparison.Ordinal);
+        Assert.StartsWith("the restore was aborted", refused.Text, StringComparison.Ordinal);
         Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
 
         restore = await UntilVerifiedAsync(asked, saved);

@@ -49,7 +49,7 @@ public sealed class SecondClusterTests
         ServerHost leader = await LoseFounderAsync(servers);
         ServerHost other = await servers.StartAsync(
             "e1", "s1:1", options => (options.Region, options.FormationDelay) = ("eu", Duration.Seconds(2)));
-        await servers.ReportAsync(other, "is of region");
+        await servers.ReportAsync(other, "is in region");
         await leader.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.VotersAsync(other, 1);
     }
@@ -71,7 +71,7 @@ public sealed class SecondClusterTests
         ServerHost? leader = null;
         await servers.UntilAsync(() => Task.FromResult(
             (leader = Array.Find(others, other => other.Status.Role == RaftRole.Leader)) is not null));
-        await servers.ReportAsync(leader!, "counts as failed");
+        await servers.ReportAsync(leader!, "is marked as failed");
         return leader!;
     }
 }

@@ -223,7 +223,7 @@ public sealed class JoiningTests
         world.Admit();
         world.RunFor(Duration.Seconds(30));
         Assert.Null(world.Standing(3));
-        const string Taken = "s1 at s3:4647 is not let in: the name s1 belongs to the running server at s1:4647";
+        const string Taken = "s1 at s3:4647 is not admitted: the name s1 belongs to the running server at s1:4647";
         Assert.Contains(events.RefusalsOf(leader), text => text.Contains(Taken, StringComparison.Ordinal));
         Assert.Contains(events.RefusalsOf(3), text => text.Contains(Taken, StringComparison.Ordinal));
 
@@ -261,7 +261,7 @@ public sealed class JoiningTests
         world.Restart(2);
         world.RunFor(Duration.Seconds(10));
         Assert.Contains(
-            "the members at s1:4647 and s2:4647 are both called s1: give each a name of its own",
+            "the members at s1:4647 and s2:4647 are both called s1: give each a unique name",
             events.RefusalsOf(0),
             StringComparer.Ordinal);
     }

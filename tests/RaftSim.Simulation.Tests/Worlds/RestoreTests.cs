@@ -82,7 +82,7 @@ public sealed class RestoreTests
             ErrorReply refusal =
                 world.Ask<ErrorReply>(world.Leader!.Value, new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
 
-            Assert.StartsWith("the restore was dropped", refusal.Text, StringComparison.Ordinal);
+            Assert.StartsWith("the restore was aborted", refusal.Text, StringComparison.Ordinal);
         }
     }
 

@@ -15,17 +15,17 @@ internal static class CommandReplies
         (ApplyOutcome.RestoreRefused, _) => new ErrorReply(
             ServerErrorKind.Refused, Encoding.UTF8.GetString(result.Result.Span)),
         (ApplyOutcome.TooManySessions, _) => new ErrorReply(
-            ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are open already"),
+            ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are already open"),
         (_, KeepSessionRequest keep) => Gone(ReasonCode.SessionNotOpen,
-            $"session {keep.Session} is not open: it expired, was closed, or never was"),
+            $"session {keep.Session} is not open: it expired, was closed, or never existed"),
         (ApplyOutcome.SessionNotOpen, ProposeRequest { Session: { } command }) => Gone(
             ReasonCode.SessionNotOpen,
-            $"session {command.Session} is not open: it expired, was closed, or never was; a command sent in it before may "
-                + "have been applied"),
+            $"session {command.Session} is not open: it expired, was closed, or never existed; a command sent in it "
+                + "before may have been applied"),
         (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => Gone(
             ReasonCode.NumberForgotten,
-            $"session {command.Session} has forgotten number {command.Number}: it was answered or given up, or the answers "
-                + "became too long to remember"),
+            $"session {command.Session} has forgotten number {command.Number}: it was answered or abandoned, or the stored "
+                + "answers exceeded their size limit"),
         _ => throw new InvariantException($"{request.GetType().Name} cannot end as {result.Outcome}"),
     };
 

@@ -24,7 +24,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
 
     /// <summary>The answer to a step of a restore that is no longer under way.</summary>
     public ErrorReply Gone => new(ServerErrorKind.Refused, Current?.Problem
-        ?? "the restore was dropped, because leadership changed, another restore began or it paused for too long");
+        ?? "the restore was aborted, because leadership changed, another restore began or it paused for too long");
 
     /// <summary>Whether the named restore is under way.</summary>
     public bool IsOpen(LogIndex restore) => Current?.Name == restore;
@@ -99,7 +99,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     public void ReportDropped(string reason) => events.Raise(
         ServerEventKind.Snapshot,
         new(EventAction.RestoreState, EventPhase.Dropped),
-        $"an unfinished restore was dropped: {reason}");
+        $"an unfinished restore was aborted: {reason}");
 
     private void NoteCompleted(LogIndex index)
     {

@@ -209,8 +209,8 @@ internal sealed class Discovery
                 && string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal))
             {
                 _events.RefuseOnce(EventAction.Contact, ReasonCode.SameName,
-                    $"the members at {server.Address} and {envelope.FromAddress} are both called {announcement.Name}: "
-                    + "give each a name of its own", envelope.From);
+                    $"the members at {server.Address} and {envelope.FromAddress} are both called "
+                    + $"{announcement.Name}: give each a unique name", envelope.From);
             }
         }
     }

@@ -52,14 +52,14 @@ internal sealed class Formation(
         if (!string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherRegion,
-                $"{announcement.Name} at {envelope.FromAddress} is of region {announcement.Region}, not "
-                + $"{self.Options.Region}: no cluster forms with it", envelope.From);
+                $"{announcement.Name} at {envelope.FromAddress} is in region {announcement.Region}, not {self.Options.Region}: "
+                + "it cannot be part of this cluster", envelope.From);
         }
         else if (announcement.PeerListHash != First.ListHash)
         {
             events.RefuseOnce(EventAction.FormCluster, ReasonCode.OtherPeers,
-                $"{announcement.Name} at {envelope.FromAddress} was told of other servers than "
-                + string.Join(", ", First.Listed) + ": no cluster forms before the lists are the same", envelope.From);
+                $"{announcement.Name} at {envelope.FromAddress} has a different list of peers than "
+                + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same", envelope.From);
         }
     }
 
@@ -72,8 +72,8 @@ internal sealed class Formation(
             if (!owners.TryAdd(name, server.Address))
             {
                 events.RefuseOnce(EventAction.FormCluster, ReasonCode.SameName,
-                    $"the servers at {owners[name]} and {server.Address} are both called {name}: "
-                    + "no cluster forms before each has a name of its own", server.Id);
+                    $"the servers at {owners[name]} and {server.Address} are both called {name}: the cluster cannot form "
+                    + "until each has a unique name", server.Id);
                 return false;
             }
         }

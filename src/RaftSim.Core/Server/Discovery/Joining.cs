@@ -194,7 +194,7 @@ internal sealed class Joining(
 
         if (answer.IsEmpty)
         {
-            string text = $"{answer.Name} at {envelope.FromAddress} belongs to no cluster yet";
+            string text = $"{answer.Name} at {envelope.FromAddress} does not belong to a cluster yet";
             ForAllJoins(attempt => attempt.Objected(asked, text, isFinal: false));
             TryNextRecord(asked, envelope);
             return;
@@ -202,7 +202,7 @@ internal sealed class Joining(
 
         if (answer.LeaderAt.IsNone)
         {
-            _firstJoin?.Objected(asked, $"{answer.Name} at {envelope.FromAddress} knows no leader", isFinal: false);
+            _firstJoin?.Objected(asked, $"{answer.Name} at {envelope.FromAddress} has no known leader", isFinal: false);
             TryNextRecord(asked, envelope);
         }
 
@@ -249,6 +249,6 @@ internal sealed class Joining(
     {
         _attempts.ForEach(attempt => attempt.Objected(asked, objection.Text, isFinal));
         _firstJoin?.Met(new PeerIdentity(asked, subject, default));
-        events.RefuseOnce(EventAction.JoinCluster, objection.Reason, $"no join: {objection.Text}", subject);
+        events.RefuseOnce(EventAction.JoinCluster, objection.Reason, $"cannot join: {objection.Text}", subject);
     }
 }

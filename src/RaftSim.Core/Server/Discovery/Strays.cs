@@ -38,10 +38,11 @@ internal sealed class Strays(
             {
                 wish.AskFormerCluster(now);
                 events.Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
-                    $"{self.Options.Name} forms no cluster and asks to join: {DescribeWriter(envelope)}", envelope.From);
+                    $"{self.Options.Name} does not form a cluster and asks to join instead: {DescribeWriter(envelope)}",
+                    envelope.From);
             }
 
-            // This finds the cluster even if the members that the server was told to ask are gone.
+            // This finds the cluster even if the members at its join addresses are gone.
             if (wish.Asks)
             {
                 joining.AddContact(envelope.FromAddress);
@@ -74,8 +75,8 @@ internal sealed class Strays(
             bool isAtMembersAddress = self.Raft.Configuration.Servers.ToArray().Select(static server => server.Address)
                 .Any(envelope.FromAddress.IsSameAs);
             events.RefuseOnce(EventAction.AddServer, ReasonCode.OtherCluster,
-                $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}: "
-                + "it is not let in"
+                $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, "
+                + $"{envelope.Cluster}: it is not admitted"
                 + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinInstead}" : ""),
                 envelope.From);
         }
@@ -127,5 +128,5 @@ internal sealed class Strays(
     }
 
     private static string DescribeWriter(in Envelope envelope) =>
-        $"{envelope.FromAddress} of the cluster {envelope.Cluster} still writes to its member at {envelope.ToAddress}";
+        $"{envelope.FromAddress} of the cluster {envelope.Cluster} still sends messages to its member at {envelope.ToAddress}";
 }

@@ -18,7 +18,7 @@ internal sealed class Admission(
         bool asks = announcement.Intent == JoinIntent.Asks;
         if (asks && compatibility.DifferenceFrom(envelope, announcement) is { } difference)
         {
-            events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not let in", envelope.From);
+            events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not admitted", envelope.From);
             return false;
         }
 
@@ -32,7 +32,7 @@ internal sealed class Admission(
         if (!(isKnown || asks) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             Reject(envelope, announcement, ReasonCode.NotListed,
-                $"{newcomer} of region {announcement.Region} is not one of the listed servers: it is not let in");
+                $"{newcomer} in region {announcement.Region} is not one of the listed servers: it is not admitted");
             return false;
         }
 
@@ -89,7 +89,7 @@ internal sealed class Admission(
     {
         if (announcement.Name.Length is 0 or > NameLengthMax)
         {
-            Reject(envelope, announcement, ReasonCode.None, $"the name of {newcomer} must have 1 to {NameLengthMax} letters");
+            Reject(envelope, announcement, ReasonCode.None, $"the name of {newcomer} must have 1 to {NameLengthMax} characters");
             return false;
         }
 
@@ -137,7 +137,7 @@ internal sealed class Admission(
         if (overlap == ReasonCode.SameName)
         {
             Reject(envelope, announcement, ReasonCode.SameName,
-                $"{newcomer} is not let in: the name {announcement.Name} belongs to the running server at {place}");
+                $"{newcomer} is not admitted: the name {announcement.Name} belongs to the running server at {place}");
         }
         else if (isSameFolder && HasAnsweredBeside(server, place, envelope))
         {
@@ -148,8 +148,8 @@ internal sealed class Admission(
         else
         {
             Reject(envelope, announcement, ReasonCode.FormerSelfAnswers, isSameFolder
-                ? $"{newcomer} is let in when it has been silent at {place} for {self.Options.FailureTimeout}"
-                : $"{newcomer} is not let in while {members.Display(server.Id)} answers under its id or address");
+                ? $"{newcomer} will be admitted once it has been silent at {place} for {self.Options.FailureTimeout}"
+                : $"{newcomer} is not admitted while {members.Display(server.Id)} responds with the same id or address");
         }
     }
 

@@ -150,11 +150,12 @@ internal sealed class AutopilotRunner(
             {
                 case true:
                     events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done),
-                        $"{members.Display(server.Id)} answers again", server.Id);
+                        $"{members.Display(server.Id)} is responding again", server.Id);
                     break;
                 case false:
                     events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
-                        $"{members.Display(server.Id)} was not heard for {self.Options.FailureTimeout}: it counts as failed",
+                        $"{members.Display(server.Id)} has not responded for {self.Options.FailureTimeout}: "
+                            + "it is marked as failed",
                         server.Id);
                     break;
             }

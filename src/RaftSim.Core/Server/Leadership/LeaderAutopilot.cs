@@ -95,7 +95,7 @@ internal sealed class LeaderAutopilot(
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
         if (!self.HasNonVoters && state.Autopilot is { } settings)
         {
-            const string NoEffect = "has no effect: the engine has no servers without a vote";
+            const string NoEffect = "has no effect: the engine does not support non-voters";
             problems.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
             problems.AddRange(settings.EnableCustomUpgrades ? [$"{nameof(settings.EnableCustomUpgrades)} {NoEffect}"] : []);
         }

@@ -18,11 +18,11 @@ internal static class ProposeTexts
         ProposeResult.LastVoter => "need at least one voter in configuration",
         ProposeResult.UnknownServer => "the server is not in the configuration",
         ProposeResult.AlreadyPresent => "the id or the address belongs to another server of the configuration",
-        ProposeResult.Busy => "too many commands wait to be committed",
+        ProposeResult.Busy => "too many commands are waiting to be committed",
         ProposeResult.TransferInProgress => "leadership is being transferred",
-        ProposeResult.TargetNonVoter => "the target has no vote",
+        ProposeResult.TargetNonVoter => "the target is not a voter",
         ProposeResult.NoSuccessor => "no other voter is in contact",
-        ProposeResult.NotSupported => "the engine has no such change",
+        ProposeResult.NotSupported => "the engine does not support this change",
         _ => result.ToString(),
     };
 }

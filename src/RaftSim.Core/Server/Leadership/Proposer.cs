@@ -31,7 +31,7 @@ internal sealed class Proposer(ThisServer self, Callers callers, ClusterState st
                 callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 break;
             case ProposeResult.Busy:
-                callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands wait to be committed"));
+                callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands are waiting to be committed"));
                 break;
             default:
                 pending.Obstacle = null;
@@ -49,7 +49,7 @@ internal sealed class Proposer(ThisServer self, Callers callers, ClusterState st
             KeepSessionRequest keep => (Of(SessionVerb.Keep, new SessionNumber(keep.Session, 0, keep.OldestOpen)), default),
             CloseSessionRequest close => (Of(SessionVerb.Close, new SessionNumber(close.Session, 0, 0)), default),
             ProposeRequest { Session: { } command } propose => (Of(SessionVerb.Propose, command), propose.Payload),
-            _ => throw new InvariantException($"{pending.Request.GetType().Name} concerns no session"),
+            _ => throw new InvariantException($"{pending.Request.GetType().Name} is not a session request"),
         };
         Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
 

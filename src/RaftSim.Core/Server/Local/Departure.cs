@@ -30,7 +30,7 @@ internal sealed class Departure(ThisServer self, Reporter events)
 
         IsDone = true;
         events.Raise(ServerEventKind.Membership, new(EventAction.LeaveCluster, EventPhase.Done),
-            $"{self.Options.Name} has left the cluster {self.Cluster} for good, and stops");
+            $"{self.Options.Name} has left the cluster {self.Cluster} permanently and is stopping");
         return new DoneReply();
     }
 }

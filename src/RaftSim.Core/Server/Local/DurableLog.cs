@@ -132,7 +132,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         {
             IsDiskFull = true;
             events.Raise(ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Failed, ReasonCode.DiskFull),
-                $"the disk is full: {self.Options.Name} uses up the space that its log has, then waits for more");
+                $"the disk is full: {self.Options.Name} uses the space reserved for its log, then waits for free space");
         }
     }
 }

@@ -46,9 +46,9 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
             events.Raise(ServerEventKind.RoleChanged, code, status.Role switch
             {
                 RaftRole.Leader => $"{self.Options.Name} leads in term {status.Term}",
-                RaftRole.Candidate => $"{self.Options.Name} asks for votes in term {status.Term}",
-                RaftRole.PreCandidate => $"{self.Options.Name} heard no leader and asks whether it could win an election",
-                _ when status.Leader.IsNone => $"{self.Options.Name} follows nobody in term {status.Term}",
+                RaftRole.Candidate => $"{self.Options.Name} is a candidate in term {status.Term}",
+                RaftRole.PreCandidate => $"{self.Options.Name} has not heard from a leader and starts a pre-vote",
+                _ when status.Leader.IsNone => $"{self.Options.Name} is a follower without a leader in term {status.Term}",
                 _ => $"{self.Options.Name} follows {members.Display(status.Leader)} in term {status.Term}",
             }, status.Leader);
         }

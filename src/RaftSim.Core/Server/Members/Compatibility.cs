@@ -18,13 +18,13 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
         if (!string.Equals(other.Region, self.Options.Region, StringComparison.Ordinal))
         {
             return (ReasonCode.OtherRegion,
-                $"{who} is of region {other.Region}, and {self.Options.Name} is of region {self.Options.Region}");
+                $"{who} is in region {other.Region}, and {self.Options.Name} is in region {self.Options.Region}");
         }
 
         if (other.RaftProtocol != AutopilotView.RaftProtocol)
         {
-            return (ReasonCode.OtherProtocol, $"{who} speaks version {other.RaftProtocol} of the Raft protocol, and "
-                + $"{self.Options.Name} speaks version {AutopilotView.RaftProtocol}");
+            return (ReasonCode.OtherProtocol, $"{who} uses Raft protocol version {other.RaftProtocol}, and "
+                + $"{self.Options.Name} uses version {AutopilotView.RaftProtocol}");
         }
 
         return !self.IsEmpty && !other.IsEmpty && envelope.Cluster != self.Cluster

@@ -97,7 +97,8 @@ internal sealed class StatusReports(ThisServer self, MemberDirectory members, Se
         if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer own))
         {
             causes.Add(
-                $"{self.Options.Name} runs at {self.Options.Address} and was at {own.Address}, where its original may still be");
+                $"{self.Options.Name} runs at {self.Options.Address} and was at {own.Address}, where the original "
+                + "server may still be running");
         }
 
         if (log.IsDiskFull)

@@ -91,7 +91,7 @@ internal sealed class MessageGate(
         }
 
         events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, self.Cluster.IsNone
-            ? $"{self.Options.Name} waits to be let in by the cluster {envelope.Cluster}"
+            ? $"{self.Options.Name} is waiting to be admitted by the cluster {envelope.Cluster}"
             : $"{envelope.FromAddress} belongs to another cluster, {envelope.Cluster}", envelope.From);
         return false;
     }

@@ -16,7 +16,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
         if (_queries.Count >= Limits.PendingRequestsMax)
         {
             // Their callers may have given up, but the state machine still has to answer them all.
-            string text = $"{_queries.Count} queries wait for the state machine already";
+            string text = $"{_queries.Count} queries are already waiting for the state machine";
             callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, text));
             return;
         }
@@ -38,7 +38,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
                 (null, _) => new ErrorReply(ServerErrorKind.Refused, result.Error),
                 ({ Length: > ForwardedAnswerMax } answer, not null) => new ErrorReply(
                     ServerErrorKind.Refused,
-                    $"an answer of {answer.Length} bytes: a server that does not lead can pass on at most {ForwardedAnswerMax}"),
+                    $"an answer of {answer.Length} bytes: a follower can forward at most {ForwardedAnswerMax}"),
                 ({ } answer, _) => new QueryReply(pending.Index, answer),
             });
         }

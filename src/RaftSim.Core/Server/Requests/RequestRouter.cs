@@ -218,7 +218,7 @@ internal sealed class RequestRouter(
     {
         if (callers.Pending.Count >= Limits.PendingRequestsMax)
         {
-            return new ErrorReply(ServerErrorKind.Busy, $"{callers.Pending.Count} requests are waiting already");
+            return new ErrorReply(ServerErrorKind.Busy, $"{callers.Pending.Count} requests are already waiting");
         }
 
         return table.Objection(request, now)
