@@ -63,7 +63,7 @@ public sealed partial class SimWorld
     {
         if (IsCancelled?.Invoke() == true)
         {
-            throw new OperationCanceledException($"the run was cancelled after {Now}");
+            throw new OperationCanceledException($"the run was cancelled after {Now.Rounded()}");
         }
 
         return Timeline.TryAdvance(until, out next);
@@ -135,7 +135,7 @@ public sealed partial class SimWorld
         if (_eventsOfMoment > EventsOfMomentMax)
         {
             throw new ViolationException(
-                "time-passes", $"more than {EventsOfMomentMax} events in one moment: somebody is never done with it");
+                "time-passes", $"more than {EventsOfMomentMax} events at one instant: virtual time does not advance");
         }
     }
 

@@ -265,7 +265,7 @@ public sealed partial class SimWorld
             if (request is null || request.Server != server.Number || request.Incarnation != server.Incarnation)
             {
                 throw new ViolationException(
-                    "one-answer", $"server {server.Number} answered request {requestId}, which it never got");
+                    "one-answer", $"server {server.Number} answered request {requestId}, which it never received");
             }
 
             if (request.Reply is not null)
