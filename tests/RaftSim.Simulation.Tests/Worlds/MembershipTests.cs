@@ -89,7 +89,7 @@ public sealed class MembershipTests
         ErrorReply refused = world.Ask<ErrorReply>(leader, new RemoveServerRequest(id.Value, null));
 
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
-        Assert.Contains("only 1 of the 2 voters left would be alive", refused.Text, StringComparison.Ordinal);
+        Assert.Contains("only 1 of the 2 remaining voters would be alive", refused.Text, StringComparison.Ordinal);
         world.Commit(leader, "after the refusal");
         world.Restart(down);
         world.RunFor(Duration.Seconds(2));

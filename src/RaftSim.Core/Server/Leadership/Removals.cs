@@ -91,7 +91,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         ReasonCode reason = Overlap(server, envelope);
         string text = reason == ReasonCode.NewAddress
             ? $"{server.Id} is removed at {server.Address}: it returns as {newcomer}"
-            : $"{server.Id} is removed: {newcomer} comes in its place with another data folder";
+            : $"{server.Id} is removed: {newcomer} replaces it with another data folder";
         changes.TryPropose(
             ForNow(server.Id), envelope.From, now, new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
         return true;
@@ -176,7 +176,8 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"only {alive} of the {voters} voters left would be alive, no majority: first start or remove the failed ones");
+                $"only {alive} of the "
+                + $"{voters} remaining voters would be alive, which is not a majority: start or remove failed servers first");
     }
 
     // An operator knows earlier than the failure timeout that a server has failed. So the server only has to be silent
