@@ -21,11 +21,17 @@ public sealed partial class RaftNode
     /// it lost its vote through a change that is not known to be committed. Without the second rule, a server that
     /// alone stored its own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6).
     /// </summary>
-    private bool MayCampaign => !IsDisplaced && (_configurations.Latest.IsVoter(_options.Self)
-        || (_configurations.LatestIndex > _commit && _configurations.Previous.IsVoter(_options.Self)));
+    private bool MayCampaign => !IsDisplaced && (VotesIn(_configurations.Latest)
+        || (_configurations.LatestIndex > _commit && VotesIn(_configurations.Previous)));
 
     /// <inheritdoc/>
     public bool IsDisplaced { get; set; }
+
+    // A wiped server that returns under its id catches up through old configurations. A vote in those is that of its former self,
+    // which had another data folder. If that was the only voter, this server would elect itself with a fraction of the log.
+    private bool VotesIn(Configuration configuration) =>
+        configuration.TryFind(_options.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter
+        && (own.Disk == _options.Disk || _options.Disk.IsNone);
 
     // §4.2.3: while a leader is alive, a request for votes comes from a server that is cut off or was removed. Acting
     // on it would depose a working leader. A request from the leader itself means that it no longer leads.

@@ -102,6 +102,9 @@ public sealed record RaftOptions
     /// </summary>
     internal bool HoldsCommitBack { get; init; }
 
+    /// <summary>The identity of this server's data folder. Default: none, so that only its id identifies it.</summary>
+    internal DiskId Disk { get; init; }
+
     /// <summary>
     /// The length of a leader's lease, measured by its own clock. A lease on the slowest allowed clock ends when
     /// <see cref="ElectionTimeout"/> ends on the fastest allowed one. Source: dissertation §6.4.1, with the drift bound

@@ -465,7 +465,8 @@ public sealed class ServerNode
     {
         ServerOptions options = _self.Options;
         IConsensus raft = _engine?.Start(new ConsensusStart(options, Id, Disk, recovered, now) { AddressOf = _members.AddressOf })
-            ?? new RaftNode(options.Raft with { Self = Id, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
+            ?? new RaftNode(
+                options.Raft with { Self = Id, Disk = Disk, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
         _self.Start(raft, now);
         _changes.Start();
         _members.Start(now);

@@ -79,6 +79,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         }
 
         follower.Kept = observation.Kept;
+        follower.Disk = observation.Disk;
         follower.SteppedAt = at;
     }
 
@@ -130,7 +131,13 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
 
         public MonoTime SteppedAt { get; set; }
 
-        public bool MayCampaign => Status.Configuration.IsVoter(Status.Self)
-            || (Status.ConfigurationIndex > Status.Commit && Previous?.IsVoter(Status.Self) == true);
+        public DiskId Disk { get; set; }
+
+        public bool MayCampaign => VotesIn(Status.Configuration)
+            || (Status.ConfigurationIndex > Status.Commit && Previous is not null && VotesIn(Previous));
+
+        // The vote of a former self with another data folder does not count.
+        private bool VotesIn(Configuration configuration) =>
+            configuration.TryFind(Status.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter && own.Disk == Disk;
     }
 }

@@ -83,6 +83,16 @@ public sealed class PinnedSeedTests
     [Fact]
     public void A_newcomer_has_time_to_answer() => SimWorld.Swarm(1800000005).Run(Duration.Seconds(60)).RequireSuccess();
 
+    // Goal: a server that was once the only voter, and returns with a wiped disk, does not elect itself while it catches up.
+    [Fact]
+    public void A_wiped_server_does_not_inherit_its_former_vote() => SimScenario.Parse("""
+        swarm
+        seed 206
+        servers 4
+        zones 0
+        faults isolate,crash,wipe,configure,remove,upgrade,leave,force-leave
+        """).Run().RequireSuccess();
+
     // Goal: the four first servers form no second cluster when they lose their disks after newer servers have taken over.
     [Fact]
     public void The_first_servers_form_only_one_cluster() =>
