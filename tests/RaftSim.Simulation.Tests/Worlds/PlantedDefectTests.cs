@@ -47,7 +47,7 @@ public sealed class PlantedDefectTests
         }
 
         string why = Broken("one-answer", () => world.RunFor(Duration.Seconds(2)));
-        Assert.Contains(isSecond ? "answered request 0 twice" : "answered request 0, which it never got", why,
+        Assert.Contains(isSecond ? "answered request 0 twice" : "answered request 0, which it never received", why,
             StringComparison.Ordinal);
     }
 
