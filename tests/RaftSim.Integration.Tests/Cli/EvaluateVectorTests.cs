@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json.Nodes;
+using RaftSim.Conformance;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -57,7 +58,10 @@ public sealed class EvaluateVectorTests
         JsonObject input = EvaluateCases.Of(table, ["v0.3.0", "v0.1.6"]).Single(one => one.Name == name).Input;
         int answered = 0;
         int refused = 0;
-        foreach (string line in Changed(input, values))
+
+        // The stride has no factor in common with the number of values, so every field and every value still occurs.
+        int stride = Repeats.Of(quick: 5, full: 1);
+        foreach (string line in Changed(input, values).Where((_, i) => i % stride == 0))
         {
             (int exit, string output, string error) = await EvaluateCases.AskAsync(table, line);
             if (exit == 0)

@@ -50,7 +50,7 @@ internal sealed partial class SampleCluster : IAsyncDisposable
         {
             _hasFailed = true;
             await ActAsync("kill", "s3");
-            await _screen.WaitForAsync(static text => Refusal().IsMatch(text));
+            await _screen.WaitForAsync(static text => Refusal().IsMatch(text) && Unhealthy().IsMatch(text));
         }
 
         string output = command is Command
@@ -98,4 +98,8 @@ internal sealed partial class SampleCluster : IAsyncDisposable
     // Matches the event that autopilot keeps s3. It is above the rows of the servers, which may name the setting earlier.
     [GeneratedRegex(@"MinQuorum.*s1  leader", RegexOptions.Singleline)]
     private static partial Regex Refusal();
+
+    // Autopilot may refuse the removal before its next health check reports the failure.
+    [GeneratedRegex("the cluster is unhealthy.*s1  leader", RegexOptions.Singleline)]
+    private static partial Regex Unhealthy();
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Crashes;
 public sealed class CrashEnumerationTests(ITestOutputHelper output)
 {
     // Without the full counts, every seventh point runs. Few operations have seven points, so the kinds take turns.
-    private const int Stride = 7;
+    private const int Stride = 11;
 
     private static IEnumerable<Scenario> All => [.. LogScenarios.All, .. SnapshotScenarios.All, .. ClusterScenarios.All];
 

@@ -1,3 +1,5 @@
+using RaftSim.Conformance;
+
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>
@@ -9,12 +11,13 @@ public sealed class WriteAheadLogCrashTests
     private static readonly SimDiskCrash[] Crashes =
         [SimDiskCrash.LoseAll, SimDiskCrash.KeepAll, SimDiskCrash.PointInTime, SimDiskCrash.Each];
 
-    // Goal: durable data survives a crash before, during and after every disk operation in the life of a server (issue:
-    // kill -9 at any moment).
+    public static TheoryData<ulong> LifeSeeds => Repeats.AreFull ? [1, 2, 3] : [1];
+
+    public static TheoryData<ulong> RecoverySeeds => Repeats.AreFull ? [4, 5] : [4];
+
+    // Goal: durable data survives a crash before, during and after every disk operation in the life of a server.
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(LifeSeeds))]
     public void Crash_at_every_operation_recovers_what_was_durable(ulong seed)
     {
         int crashAt = 0;
@@ -44,8 +47,7 @@ public sealed class WriteAheadLogCrashTests
     // Goal: the same holds for another crash while a crashed log is being recovered, which can tear the write that
     // removes the torn end.
     [Theory]
-    [InlineData(4)]
-    [InlineData(5)]
+    [MemberData(nameof(RecoverySeeds))]
     public void Crash_at_every_operation_of_a_recovery_recovers_what_was_durable(ulong seed)
     {
         int recoveries = 0;

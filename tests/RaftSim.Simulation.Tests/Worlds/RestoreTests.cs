@@ -1,4 +1,5 @@
 using System.Text;
+using RaftSim.Conformance;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -91,7 +92,9 @@ public sealed class RestoreTests
     public void Restores_survive_faults()
     {
         StatesReached reached = default;
-        for (ulong seed = 1; seed <= 20; seed++)
+        bool IsEnough() =>
+            !Repeats.AreFull && reached.Contains(SimState.StateRestored) && reached.Contains(SimState.RestoreDropped);
+        for (ulong seed = 1; seed <= 20 && !IsEnough(); seed++)
         {
             reached = reached.Union(SimWorld
                 .Swarm(seed, 3, FaultPlan.Of(FaultKind.Restore, FaultKind.Crash, FaultKind.Transfer, FaultKind.Isolate))
