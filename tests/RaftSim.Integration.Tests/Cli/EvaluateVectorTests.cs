@@ -60,8 +60,9 @@ public sealed class EvaluateVectorTests
         int refused = 0;
 
         // The stride has no factor in common with the number of values, so every field and every value still occurs.
-        int stride = Repeats.Of(quick: 5, full: 1);
-        foreach (string line in Changed(input, values).Where((_, i) => i % stride == 0))
+        string[] lines = [.. Changed(input, values)];
+        int stride = lines.Length > 200 ? Repeats.Of(quick: 5, full: 1) : 1;
+        foreach (string line in lines.Where((_, i) => i % stride == 0))
         {
             (int exit, string output, string error) = await EvaluateCases.AskAsync(table, line);
             if (exit == 0)

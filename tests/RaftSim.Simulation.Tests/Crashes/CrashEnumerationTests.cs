@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Crashes;
 /// <summary>Runs every scenario with a crash at every operation of every disk, and with every kind of loss.</summary>
 public sealed class CrashEnumerationTests(ITestOutputHelper output)
 {
-    // Without the full counts, every seventh point runs. Few operations have seven points, so the kinds take turns.
+    // Without the full counts, every eleventh point runs. Few operations have eleven points, so the kinds take turns.
     private const int Stride = 11;
 
     private static IEnumerable<Scenario> All => [.. LogScenarios.All, .. SnapshotScenarios.All, .. ClusterScenarios.All];
