@@ -26,6 +26,9 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     private readonly PerServer<Ear> _ears = new(_ => new Ear());
     private readonly PerServer<(int Incarnation, Term Term, MonoTime Since)?> _leading = new(_ => null);
 
+    /// <summary>Returns whether a server has left its configured address. By default, no server has.</summary>
+    public Func<ConfiguredServer, bool> HasMoved { get; init; } = static _ => false;
+
     /// <summary>Returns the current state of a running server.</summary>
     public ServerSight Look(int server) => look(server);
 
@@ -98,10 +101,16 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     public bool IsAlive(int leader, ServerId self, in ConfiguredServer server)
     {
         ServerSight sight = look(leader);
-        return server.Id == self
-            || (_leading[leader] is { } leading && sight.Now - leading.Since <= sight.FailureTimeout)
+        return IsAliveUnheard(leader, self, server)
             || (_ears[leader].Find(sight.Incarnation, (server.Disk, server.Address)) is { } heard
                 && heard.From == server.Id && sight.Now - heard.At <= sight.FailureTimeout);
+    }
+
+    /// <summary>Returns whether a server counts as alive without an answer: the leader, and every server at first.</summary>
+    public bool IsAliveUnheard(int leader, ServerId self, in ConfiguredServer server)
+    {
+        ServerSight sight = look(leader);
+        return server.Id == self || (_leading[leader] is { } leading && sight.Now - leading.Since <= sight.FailureTimeout);
     }
 
     /// <summary>

@@ -253,8 +253,12 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         {
             RaftState standing = one.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
             bool isAlive = contacts.IsAlive(server, self, one);
+
+            // A late answer from an address that the server has left need not count.
             if (state.Find(one.Id) is not { } listed || listed.Server.Address != one.Address
-                || (listed.Server.NodeStatus == NodeStatus.Alive ? !isAlive && !contacts.HasAnswered(server, one) : isAlive)
+                || (listed.Server.NodeStatus == NodeStatus.Alive
+                    ? !isAlive && !contacts.HasAnswered(server, one)
+                    : isAlive && (contacts.IsAliveUnheard(server, self, one) || !contacts.HasMoved(one)))
                 || listed.State != (one.Id == self ? RaftState.Leader : standing))
             {
                 return false;

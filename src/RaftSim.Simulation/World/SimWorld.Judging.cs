@@ -222,6 +222,13 @@ public sealed partial class SimWorld
         return judged;
     }
 
+    private Contacts NewContacts() =>
+        new(number => Sight(At(number)), number => At(number).Node?.AutopilotStateAt(ClockOf(number)))
+        {
+            HasMoved = configured => _servers.Any(server =>
+                server.DiskId == configured.Disk && !IsCopy(server.Number) && server.Options.Address != configured.Address),
+        };
+
     private ServerSight Sight(SimServer server)
     {
         MonoTime now = server.TimeAt(Timeline.Now);

@@ -76,7 +76,7 @@ public sealed partial class SimWorld
         LastObservedIndex shown = new();
         _linearizability = new Linearizability(_history, shown);
         _settings = new SettingsHistory(_history, shown) { Codec = _configurations };
-        _contacts = new Contacts(number => Sight(At(number)), number => At(number).Node?.AutopilotStateAt(ClockOf(number)));
+        _contacts = NewContacts();
         _health = new HealthTruth(_settings, _contacts);
         _states = new StateWatch(servers, () => Now, _contacts.Look);
         _registry = new ServerRegistry(WhatIs);

@@ -93,6 +93,11 @@ public sealed class PinnedSeedTests
         faults isolate,crash,wipe,configure,remove,upgrade,leave,force-leave
         """).Run().RequireSuccess();
 
+    // Goal: no false alarm when a leader marks a moved server as failed, although a late answer came from its old address.
+    [Fact]
+    public void A_late_answer_from_an_old_address_need_not_count() =>
+        SimWorld.Swarm(1820000276).Run(Duration.Seconds(60)).RequireSuccess();
+
     // Goal: the four first servers form no second cluster when they lose their disks after newer servers have taken over.
     [Fact]
     public void The_first_servers_form_only_one_cluster() =>
