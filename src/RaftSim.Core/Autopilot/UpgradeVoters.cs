@@ -169,7 +169,7 @@ internal sealed class UpgradeVoters(
     /// <summary>Returns whether a server becomes a missed voter if it is removed and may return.</summary>
     public bool WouldMiss(ServerId server) => IsVoter(server) && !IsReplica(server);
 
-    // The upgrade that is in progress; the default if the leader knows that there is none.
+    // The current upgrade; the default if the leader knows that no upgrade is in progress.
     private UpgradeStart Upgrade
     {
         get
@@ -215,6 +215,6 @@ internal sealed class UpgradeVoters(
 }
 
 /// <summary>What a change of the configuration stores for <see cref="UpgradeVoters"/>.</summary>
-/// <param name="Start">The record; it has no voters if there is none.</param>
+/// <param name="Start">The record; 0 voters means that no record is stored.</param>
 /// <param name="GivenUp">The voters that were given up, latest last.</param>
 internal readonly record struct VoterNote(UpgradeStart Start, IReadOnlyList<ServerId> GivenUp);

@@ -248,8 +248,8 @@ public sealed partial class SimNetwork
         {
             _counts.Fired(copy);
             Told?.Invoke(
-                message.From, message.To, message.Envelope, copy == FaultKind.LateCopy ? "is "
-                    + "duplicated with a long delay" : "is duplicated");
+                message.From, message.To, message.Envelope,
+                copy == FaultKind.LateCopy ? "is duplicated with a long delay" : "is duplicated");
         }
     }
 

@@ -243,7 +243,7 @@ public sealed partial class SimNetwork
         long arrival = now + delay.Nanos;
         ref long last = ref link.LastArrival[(int)envelope.Lane];
         NoteSlowness(link, arrival > last);
-        if (!Befalls(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
+        if (!Affects(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
         {
             arrival = last = Math.Max(arrival, last);
         }
@@ -291,14 +291,14 @@ public sealed partial class SimNetwork
     private void LaunchCopies(Link link, in Message message, long arrival, Draw draw)
     {
         bool isDuplicated = draw.PerMille(MessageKey.IsDuplicated, Options.DuplicatePerMille);
-        if (Befalls(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
+        if (Affects(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.DuplicateDelay, Options.SlowMean);
             Launch(link, message with { Copy = FaultKind.Duplicate }, arrival + later.Nanos);
         }
 
         bool hasLateCopy = draw.PerMille(MessageKey.HasLateCopy, Options.LateCopyPerMille);
-        if (Befalls(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
+        if (Affects(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.LateCopyDelay, Options.LateMean);
             Launch(link, message with { Copy = FaultKind.LateCopy }, arrival + later.Nanos);
@@ -307,7 +307,7 @@ public sealed partial class SimNetwork
 
     private bool Fires(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
     {
-        bool fires = Befalls(isDrawn, kind, link, envelope);
+        bool fires = Affects(isDrawn, kind, link, envelope);
         if (fires && Hears(link.To))
         {
             _counts.Fired(kind);
@@ -316,7 +316,7 @@ public sealed partial class SimNetwork
         return fires;
     }
 
-    private bool Befalls(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
+    private bool Affects(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
         isDrawn && Decided?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.

@@ -63,7 +63,7 @@ public sealed partial class SimWorld
         return before;
     }
 
-    private bool Befalls(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
+    private bool Affects(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
     {
         if (_only is null && Decisions is null)
         {

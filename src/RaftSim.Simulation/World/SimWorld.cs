@@ -278,7 +278,7 @@ public sealed partial class SimWorld
         Offered = NoteSent,
         Rerouted = (from, address) => _hash.Add(OutputDigest.Of(address.ToString(), (ulong)from)),
         Watched = Observe,
-        Decided = Befalls,
+        Decided = Affects,
         Reporting = from => NoteReport(At(from)),
         Hears = number => At(number).IsUp,
     };
