@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Completions;
 using System.CommandLine.Help;
 using RaftSim.Cli.Commands;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Completion;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Syntax;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Output;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;

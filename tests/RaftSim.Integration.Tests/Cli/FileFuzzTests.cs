@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using RaftSim.Cli;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Evaluation;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Simulation;

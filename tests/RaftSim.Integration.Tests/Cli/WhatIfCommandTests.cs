@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using RaftSim.Cli.Commands;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>The questions that come with the program: the files of examples/what-if.</summary>
 internal static class WhatIfExamples

@@ -3,7 +3,7 @@ using RaftSim.Simulation;
 using RaftSim.Simulation.Stories;
 using Spectre.Console;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Runs a question under many seeds, on every core, and says how far it is.</summary>
 internal static class WhatIfRuns

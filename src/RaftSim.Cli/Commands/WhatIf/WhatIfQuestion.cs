@@ -2,7 +2,7 @@ using RaftSim.Cli.Syntax;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>A question as the lines of a scenario: those of a file, then those that options add or replace.</summary>
 internal sealed class WhatIfQuestion

@@ -5,7 +5,7 @@ using RaftSim.Cli.Syntax;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Stories;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary><c>raftsim what-if</c>: asks the simulator what would happen, and prints it as a story.</summary>
 internal static class WhatIfCommand

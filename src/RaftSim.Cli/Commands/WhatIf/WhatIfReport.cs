@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using RaftSim.Simulation.Stories;
 using Spectre.Console;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Prints stories: in colour on a terminal, in plain lines elsewhere, or as JSON.</summary>
 /// <param name="title">The question.</param>
