@@ -190,6 +190,12 @@ public static class SimulateCommand
             throw new UsageException($"--scenario {file}: {WhatIfQuestion.Describe(mistake!)}");
         }
 
+        if (scenario.Cluster.Product != Product.RaftSim)
+        {
+            throw new UsageException($"--scenario {file}: product {scenario.Cluster.Product.Word()}: simulate tests only "
+                + $"RaftSim's servers; use {ThisProgram.With($"what-if {ThisProgram.Quote(file)}")}");
+        }
+
         using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
         using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
         TellSeed(scenario.Seed, terminal);

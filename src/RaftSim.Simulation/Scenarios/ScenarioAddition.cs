@@ -25,7 +25,7 @@ internal static class ScenarioAddition
             return new($"{Form}: N must be a whole number from 1 to {SimWorld.ServersMax - first}", words[^1]);
         }
 
-        ScenarioServer added = new();
+        ScenarioServer added = cluster.Newcomer(first, founders);
         for (int i = 2; i < words.Length; i += 2)
         {
             string value = i + 1 < words.Length ? words[i + 1] : "";
@@ -47,7 +47,8 @@ internal static class ScenarioAddition
         cluster = cluster with { Added = cluster.Added + count };
         for (int server = first; added != new ScenarioServer() && server < first + count; server++)
         {
-            cluster = cluster.With(server, _ => added);
+            string name = cluster.Newcomer(server, founders).Name;
+            cluster = cluster.With(server, _ => added with { Name = name });
         }
 
         return null;

@@ -11,6 +11,15 @@ internal sealed record ScenarioCluster
     /// <summary>A cluster with default servers and settings.</summary>
     public static ScenarioCluster Plain { get; } = new();
 
+    /// <summary>The product that the servers run.</summary>
+    public Product Product { get; init; }
+
+    /// <summary>The timeouts of every server.</summary>
+    public ScenarioTiming Timing { get; init; } = ScenarioTiming.Default;
+
+    /// <summary>The server that leads when the clock starts; null if the seed decides.</summary>
+    public int? Leader { get; init; }
+
     /// <summary>The servers that the scenario describes, by number. All others have the defaults.</summary>
     public IReadOnlyList<ScenarioServer> Servers { get; init; } = [];
 
@@ -30,7 +39,8 @@ internal sealed record ScenarioCluster
     public IReadOnlyList<string> Named { get; init; } = [];
 
     /// <summary>Whether the scenario describes neither servers nor settings.</summary>
-    public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null;
+    public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
+        && Timing == ScenarioTiming.Default;
 
     /// <summary>The settings that the first leader writes.</summary>
     public AutopilotConfig Config
@@ -72,6 +82,40 @@ internal sealed record ScenarioCluster
     public string NameOf(int server) =>
         At(server).Name is { Length: > 0 } name ? name : string.Create(CultureInfo.InvariantCulture, $"s{server}");
 
+    /// <summary>
+    /// Returns the description of a server that is added without one. It has the versions of most initial servers. If these
+    /// have names, it gets the next free name of their pattern.
+    /// </summary>
+    public ScenarioServer Newcomer(int server, int founders)
+    {
+        ScenarioServer[] first = [.. Enumerable.Range(0, founders).Select(At)];
+        return new()
+        {
+            Name = Array.Exists(first, static one => one.Name.Length > 0) ? NameAfter(server) : "",
+            Version = MostCommon(first.Select(static one => one.Version)),
+            UpgradeVersion = MostCommon(first.Select(static one => one.UpgradeVersion)),
+        };
+
+        static string MostCommon(IEnumerable<string> versions) =>
+            versions.GroupBy(static version => version, StringComparer.Ordinal).MaxBy(static group => group.Count())!.Key;
+    }
+
+    private string NameAfter(int server)
+    {
+        string last = NameOf(server - 1);
+        string stem = last.TrimEnd("0123456789".ToCharArray());
+        string format = new('0', last.Length - stem.Length);
+        if (!int.TryParse(last.AsSpan(stem.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number))
+        {
+            (stem, format, number) = ("s", "0", server - 1);
+        }
+
+        string[] taken = [.. Enumerable.Range(0, server).Select(NameOf)];
+        return Enumerable.Range(1, server + 1)
+            .Select(step => stem + ((long)number + step).ToString(format, CultureInfo.InvariantCulture))
+            .First(name => !taken.Contains(name, StringComparer.OrdinalIgnoreCase));
+    }
+
     /// <summary>Returns the zone of a server. Servers that are added later start with the first zone again.</summary>
     public string ZoneOf(int server, int founders)
     {
@@ -99,6 +143,8 @@ internal sealed record ScenarioCluster
             : 0;
     }
 
+    private bool IsNamed(int server, string name) => string.Equals(NameOf(server), name, StringComparison.Ordinal);
+
     private bool IsNamed(string setting) => Named.Contains(setting, StringComparer.Ordinal);
 
     private ServerOptions Configure(int server, int founders, ServerOptions options)
@@ -108,7 +154,7 @@ internal sealed record ScenarioCluster
         AddTag(ServerTraits.ZoneTag, ZoneOf(server, founders));
         AddTag(ServerTraits.VersionTag, one.UpgradeVersion);
         AddTag(ServerTraits.NonVoterTag, one.IsReplica ? "1" : "");
-        return options with
+        return Timing.ApplyTo(options) with
         {
             Version = one.Version.Length > 0 ? one.Version : options.Version,
             Meta = tags.Count > 0 ? new ReadOnlyDictionary<string, string>(tags) : options.Meta,
@@ -135,38 +181,59 @@ internal sealed record ScenarioCluster
             yield return string.Create(CultureInfo.InvariantCulture, $"zones {Zones}");
         }
 
+        if (Product != Product.RaftSim)
+        {
+            yield return $"product {Product.Word()}";
+        }
+
+        if (Timing.Write(Product) is { Length: > 0 } timing)
+        {
+            yield return $"timing {timing}";
+        }
+
+        // Numbers are valid until the lines below assign names.
+        string[] names = ListedNames(founders) ?? [.. Enumerable.Range(0, founders).Select(Plain.NameOf)];
         foreach ((int number, ScenarioServer server) in Servers.Take(founders).Index())
         {
-            (string Line, string Value)[] traits =
+            string who = names[number];
+            (bool IsSo, string Line)[] traits =
             [
-                ("zone", server.Zone), ("version", server.Version),
-                ("upgrade-version", server.UpgradeVersion),
+                (server.Zone.Length > 0, $"zone {server.Zone} {who}"),
+                (server.Version.Length > 0, $"version {server.Version} {who}"),
+                (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {who}"),
+                (server.IsReplica, $"replica {who}"),
+                (server.IsDown, $"down {who}"),
+                (server.Waiting == Duration.Zero, $"waiting {who}"),
+                (server.Waiting > Duration.Zero, $"waiting {who} healthy {server.Waiting}"),
             ];
-            foreach ((string line, string value) in traits.Where(trait => trait.Value.Length > 0))
+            foreach ((_, string line) in traits.Where(static trait => trait.IsSo))
             {
-                yield return string.Create(CultureInfo.InvariantCulture, $"{line} {value} s{number}");
-            }
-
-            if (server.IsReplica)
-            {
-                yield return string.Create(CultureInfo.InvariantCulture, $"replica s{number}");
-            }
-
-            if (server.IsDown)
-            {
-                yield return string.Create(CultureInfo.InvariantCulture, $"down s{number}");
+                yield return line;
             }
         }
 
-        // This line comes last, because after it servers are addressed by name and the numbers above would be invalid.
-        foreach ((int number, ScenarioServer server) in Servers.Take(founders).Index().Where(one => one.Item.Name.Length > 0))
+        if (Leader is int leader)
         {
-            yield return string.Create(CultureInfo.InvariantCulture, $"name {server.Name} s{number}");
+            yield return $"leads {names[leader]}";
+        }
+
+        foreach (int number in Enumerable.Range(0, founders).Where(number => !IsNamed(number, names[number])))
+        {
+            yield return $"name {NameOf(number)} {names[number]}";
         }
 
         if (Settings is not null)
         {
             yield return $"autopilot {ScenarioSettings.Write(Config)}";
         }
+    }
+
+    /// <summary>The names for the line <c>servers NAME...</c>; null if there are none, or that line cannot give them.</summary>
+    public string[]? ListedNames(int founders)
+    {
+        string[] names = [.. Enumerable.Range(0, founders).Select(NameOf)];
+        bool canList = founders > 1 && names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == founders
+            && !Array.Exists(names, static name => name.All(char.IsAsciiDigit));
+        return canList && Servers.Take(founders).Any(static server => server.Name.Length > 0) ? names : null;
     }
 }

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>A condition on the state of a world, which a scenario expects or forbids.</summary>
+/// <summary>A condition on the state of a cluster, which a scenario expects or forbids.</summary>
 /// <param name="who">Finds servers.</param>
 internal sealed class ScenarioCondition(ScenarioWho who)
 {
@@ -25,7 +25,7 @@ internal sealed class ScenarioCondition(ScenarioWho who)
     public static ReadOnlySpan<string> Names => _names;
 
     /// <summary>Evaluates the condition. Returns null if it holds, and otherwise the actual state.</summary>
-    public Func<SimWorld, string?> WhyNot { get; private set; } = _ => null;
+    public Func<Stage, string?> WhyNot { get; private set; } = _ => null;
 
     /// <summary>Parses a condition.</summary>
     public Problem? TryRead(string[] words)
@@ -38,24 +38,24 @@ internal sealed class ScenarioCondition(ScenarioWho who)
         switch (words)
         {
             case [ScenarioWho.Leader]:
-                return As(world => world.Leader is null ? "there is no leader" : null);
+                return As(stage => stage.Leader is null ? "there is no leader" : null);
             case [ScenarioWho.Leader, string word]:
-                return who.TryFind(word, out Func<SimWorld, int> find)
-                    ?? As(world => world.Leader == find(world) ? null : WhoLeads(world) ?? "no server is the leader");
+                return who.TryFind(word, out Func<Stage, int> find)
+                    ?? As(stage => stage.Leader == find(stage) ? null : WhoLeads(stage) ?? "no server is the leader");
             case ["no-leader"]:
                 return As(WhoLeads);
             case ["healthy"]:
-                return ByState((world, state) => state.Healthy ? null : Unhealthy(world, state));
+                return ByState((stage, state) => state.Healthy ? null : Unhealthy(stage, state));
             case ["unhealthy"]:
-                return As(world => StateOf(world) is { Healthy: true } ? "every server is healthy" : null);
+                return As(stage => stage.Health is { Healthy: true } ? "every server is healthy" : null);
             case ["tolerance", _] when isCount:
                 return ByState((_, state) => state.FailureTolerance >= count ? null : $"it is {state.FailureTolerance}");
             case ["tolerance", Below, _] when isCount:
-                return As(world => StateOf(world) is { } state && state.FailureTolerance >= count
+                return As(stage => stage.Health is { } state && state.FailureTolerance >= count
                     ? $"it is {state.FailureTolerance}"
                     : null);
             case ["committed", _] when isCount:
-                return As(world => world.Committed.Value >= (ulong)count ? null : $"{world.Committed} are committed");
+                return As(stage => stage.Committed.Value >= (ulong)count ? null : $"{stage.Committed} are committed");
             case ["voters", _] when isCount:
                 return ByVotes((_, votes) => votes.VoterCount == count ? null : $"there are {votes.VoterCount}");
             case ["voters", Below, _] when isCount:
@@ -63,7 +63,7 @@ internal sealed class ScenarioCondition(ScenarioWho who)
             case ["servers", _] when isCount:
                 return ByVotes((_, votes) => votes.Servers.Length == count ? null : $"there are {votes.Servers.Length}");
             case ["version", string version] when UpgradeVersion.Parse(version).IsValid:
-                return ByState((world, state) => OtherVersions(world, state, version));
+                return ByState((stage, state) => OtherVersions(stage, state, version));
             case ["vote" or "no-vote" or "removed", _, ..]:
                 return Standing(words);
             default:
@@ -72,14 +72,14 @@ internal sealed class ScenarioCondition(ScenarioWho who)
         }
     }
 
-    private Problem? Standing(string[] words) => who.TryFindAll(words.AsSpan(1), out Func<SimWorld, int[]> find)
-        ?? ByVotes((world, votes) =>
+    private Problem? Standing(string[] words) => who.TryFindAll(words.AsSpan(1), out Func<Stage, int[]> find)
+        ?? ByVotes((stage, votes) =>
         {
-            int[] others = [.. find(world).Where(server => !Stands(words[0], votes, world.Status(server).Self))];
+            int[] others = [.. find(stage).Where(server => !Stands(words[0], votes, stage.IdOf(server)))];
             string isSo = words[0] switch { "vote" => "no vote", "no-vote" => "a vote", _ => "not been removed" };
             return others.Length == 0
                 ? null
-                : $"{StoryText.Join([.. others.Select(world.NameOf)])} {(others.Length > 1 ? "have" : "has")} {isSo}";
+                : $"{StoryText.Join([.. others.Select(stage.NameOf)])} {(others.Length > 1 ? "have" : "has")} {isSo}";
         });
 
     private static bool Stands(string word, Configuration votes, ServerId server) => word switch
@@ -89,42 +89,39 @@ internal sealed class ScenarioCondition(ScenarioWho who)
         _ => !votes.Contains(server),
     };
 
-    private Problem? As(Func<SimWorld, string?> whyNot)
+    private Problem? As(Func<Stage, string?> whyNot)
     {
         WhyNot = whyNot;
         return null;
     }
 
-    private static string? WhoLeads(SimWorld world) =>
-        world.Leader is int leader ? $"{world.NameOf(leader)} is the leader" : null;
+    private static string? WhoLeads(Stage stage) =>
+        stage.Leader is int leader ? $"{stage.NameOf(leader)} is the leader" : null;
 
-    private Problem? ByState(Func<SimWorld, AutopilotState, string?> whyNot) => As(world => (world.Leader, StateOf(world)) switch
+    private Problem? ByState(Func<Stage, AutopilotState, string?> whyNot) => As(stage => (stage.Leader, stage.Health) switch
     {
         (null, _) => "there is no leader",
-        (_, { } state) => whyNot(world, state),
+        (_, { } state) => whyNot(stage, state),
         _ => "the leader has not checked the cluster's health yet",
     });
 
-    private Problem? ByVotes(Func<SimWorld, Configuration, string?> whyNot) => As(world =>
-        world.Leader is int leader ? whyNot(world, world.Status(leader).Configuration) : "there is no leader");
+    private Problem? ByVotes(Func<Stage, Configuration, string?> whyNot) => As(stage =>
+        stage.Votes is { } votes ? whyNot(stage, votes) : "there is no leader");
 
-    private static AutopilotState? StateOf(SimWorld world) =>
-        world.Leader is int leader ? world.Node(leader).AutopilotState : null;
-
-    private static string Unhealthy(SimWorld world, AutopilotState state)
+    private static string Unhealthy(Stage stage, AutopilotState state)
     {
         string[] names =
         [
-            .. state.Servers.Where(server => !server.Health.Healthy).Select(server => world.NameOf(server.Server.Id)),
+            .. state.Servers.Where(server => !server.Health.Healthy).Select(server => stage.NameOf(server.Server.Id)),
         ];
         return $"{StoryText.Join(names)} {(names.Length > 1 ? "are" : "is")} unhealthy";
     }
 
-    private static string? OtherVersions(SimWorld world, AutopilotState state, string version)
+    private static string? OtherVersions(Stage stage, AutopilotState state, string version)
     {
         UpgradeVersion wanted = UpgradeVersion.Parse(version);
         AutopilotServerState? other = state.Servers.FirstOrDefault(server => server.HasVotingRights
             && UpgradeVersion.Compare(UpgradeVersion.Parse(server.Server.Version), wanted) != 0);
-        return other is null ? null : $"{world.NameOf(other.Server.Id)} votes and runs {other.Server.Version}";
+        return other is null ? null : $"{stage.NameOf(other.Server.Id)} votes and runs {other.Server.Version}";
     }
 }

@@ -4,4 +4,4 @@ namespace RaftSim.Simulation.Scenarios;
 /// <param name="Text">The line.</param>
 /// <param name="Span">How long the condition may hold without interruption.</param>
 /// <param name="WhyNot">Evaluates the condition. Returns null if it holds.</param>
-internal sealed record ScenarioNever(string Text, Duration Span, Func<SimWorld, string?> WhyNot);
+internal sealed record ScenarioNever(string Text, Duration Span, Func<Stage, string?> WhyNot);

@@ -10,7 +10,32 @@ internal sealed partial class ScenarioParser
     private ScenarioWho Who => new(Scenario.Cluster, Founders);
 
     private static bool IsAboutCluster(string[] words) => words is
-        ["zone" or "name", _, _, ..] or ["version" or "upgrade-version" or "replica" or "down" or "autopilot", _, ..];
+        ["zone" or "name", _, _, ..] or ["leads", _]
+        or ["version" or "upgrade-version" or "replica" or "down" or "waiting" or "autopilot" or "timing", _, ..];
+
+    private Problem? RequireModelled(ScenarioLine line)
+    {
+        bool isOfSeed = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require"
+            || (line.Words[0] is "faults" && Scenario.Faults.ToString() is not "none");
+        return isOfSeed && Scenario.Cluster.Product is not Product.RaftSim and var product
+            ? $"{line.Words[0]} is not modelled for {product.Title()}: it needs product raftsim"
+            : null;
+    }
+
+    // The rules that need all lines about the cluster.
+    private Problem? RequirePossible(ScenarioLine line)
+    {
+        ScenarioCluster cluster = Scenario.Cluster;
+        static bool Votes(ScenarioServer server) => server is { IsReplica: false, Waiting: null };
+        return line.Words[0] switch
+        {
+            "leads" when cluster.Leader is int leader && (cluster.At(leader).IsDown || !Votes(cluster.At(leader))) =>
+                new("the leader must be up and have a vote", line.Words[1]),
+            "waiting" when !Enumerable.Range(0, Founders).Select(cluster.At).Any(Votes) => "at least one server must have a vote",
+            "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Check(),
+            _ => null,
+        };
+    }
 
     private Problem? ReadCluster(ScenarioLine line)
     {
@@ -30,12 +55,32 @@ internal sealed partial class ScenarioParser
             return "cannot be used with swarm, where the seed defines the servers";
         }
 
-        if (words[0] is "autopilot")
+        return words switch
         {
-            return ReadSettings(words[1..]);
+            ["autopilot", ..] => ReadSettings(words[1..]),
+            ["timing", ..] => ReadTiming(words[1..]),
+            _ when given is not null => null,
+            ["leads", _] when Scenario.Cluster.Leader is not null => "appears twice",
+            ["waiting", _, .., "healthy", string time] => TryReadTime(time, out Duration healthy)
+                ? ReadTrait(words[..^2], healthy)
+                : new("healthy must be followed by a time, such as 5s", time),
+            _ => ReadTrait(words, Duration.Zero),
+        };
+    }
+
+    private Problem? ReadTiming(string[] settings)
+    {
+        ScenarioTiming timing = Scenario.Cluster.Timing;
+        foreach (string setting in settings)
+        {
+            if (ScenarioTiming.TryRead(setting, Scenario.Cluster.Product, ref timing) is { } problem)
+            {
+                return problem;
+            }
         }
 
-        return given is null ? ReadTrait(words) : null;
+        Scenario = Scenario with { Cluster = Scenario.Cluster with { Timing = timing } };
+        return null;
     }
 
     private Problem? ReadSettings(string[] settings)
@@ -61,9 +106,9 @@ internal sealed partial class ScenarioParser
         return null;
     }
 
-    private Problem? ReadTrait(string[] words)
+    private Problem? ReadTrait(string[] words, Duration healthy)
     {
-        bool hasValue = words[0] is not ("replica" or "down");
+        bool hasValue = words[0] is not ("replica" or "down" or "waiting" or "leads");
         string value = hasValue ? words[1] : "";
         if (words[0] is "version" && !UpgradeVersion.Parse(value).IsValid)
         {
@@ -95,7 +140,7 @@ internal sealed partial class ScenarioParser
         ScenarioWho who = words[0] is "name" || isAboutAll ? new(ScenarioCluster.Plain, Founders) : Who;
         foreach (string name in names)
         {
-            if (who.TryFind(name, out Func<SimWorld, int> find) is { } problem)
+            if (who.TryFind(name, out Func<Stage, int> find) is { } problem)
             {
                 return problem;
             }
@@ -105,11 +150,13 @@ internal sealed partial class ScenarioParser
                 return new("the seed decides which server that is: name a server, such as s0", name);
             }
 
-            Scenario = Scenario with { Cluster = Scenario.Cluster.With(find(null!), Change) };
+            ScenarioCluster cluster = Scenario.Cluster;
+            cluster = words[0] is "leads" ? cluster with { Leader = find(null!) } : cluster.With(find(null!), Change);
+            Scenario = Scenario with { Cluster = cluster };
         }
 
-        // These servers fail after the cluster has formed, and the clock starts later.
-        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || words[0] is "down" };
+        // These states are reached after the cluster has formed, and the clock starts later.
+        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || words[0] is "down" or "waiting" or "leads" };
         return null;
 
         ScenarioServer Change(ScenarioServer server) => words[0] switch
@@ -119,6 +166,7 @@ internal sealed partial class ScenarioParser
             "upgrade-version" => server with { UpgradeVersion = value },
             "name" => server with { Name = value },
             "replica" => server with { IsReplica = true },
+            "waiting" => server with { Waiting = healthy },
             _ => server with { IsDown = true },
         };
     }
@@ -173,7 +221,7 @@ internal sealed partial class ScenarioParser
             return new($"must not be after the end, which is at {Scenario.Duration}", time);
         }
 
-        ScenarioVerb verb = new(words, Who, Scenario.Cluster.Config) { FirstAdded = _additions.GetValueOrDefault(line.Number) };
+        ScenarioVerb verb = new(words, Who, Scenario.Cluster) { FirstAdded = _additions.GetValueOrDefault(line.Number) };
         if (verb.TryRead() is { } problem)
         {
             return problem;

@@ -14,7 +14,9 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
 
     private static readonly string[] _forms =
     [
-        "seed N", "servers N", "faults LIST", "swarm", "zones N", "calm TRAITS", "requests every TIME", "requests none",
+        "seed N", "servers N", "servers NAME NAME...", "product raftsim|nomad|nomad-enterprise", "timing SETTING=VALUE...",
+        "leads WHO", "waiting WHO... [healthy TIME]",
+        "faults LIST", "swarm", "zones N", "calm TRAITS", "requests every TIME", "requests none",
         "for TIME", "planned TIME", "require BOUND", "settled", "zone ZONE WHO...", "version V [WHO...]",
         "upgrade-version V [WHO...]", "name NAME WHO", "replica WHO...", "down WHO...", "autopilot SETTING=VALUE...",
         "expect CONDITION", "never CONDITION [for TIME]", "at TIME VERB ...", "only DECISION",
@@ -35,7 +37,7 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     /// <summary>The parsed scenario.</summary>
     public SimScenario Scenario { get; private set; } = given is null
         ? new()
-        : new() { Servers = given.Servers, Cluster = given.Cluster };
+        : new() { Servers = given.Servers, Cluster = given.Cluster, Duration = LengthFor(given.Cluster.Product) };
 
     /// <summary>The first error; null if there is none.</summary>
     public ScenarioMistake? Mistake { get; private set; }
@@ -49,7 +51,8 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     {
         ScenarioLine[] lines = [.. ScenarioLine.ReadAll(text)];
         bool isRight = Array.TrueForAll(lines, line => IsRight(line, ReadEncoding(line) ?? ReadMakeUp(line)))
-            && Array.TrueForAll(lines, line => IsRight(line, ReadCluster(line)))
+            && Array.TrueForAll(lines, line => IsRight(line, RequireModelled(line) ?? ReadCluster(line)))
+            && Array.TrueForAll(lines, line => IsRight(line, RequirePossible(line)))
             && Array.TrueForAll(lines, line => IsRight(line, ReadAddition(line)))
             && Array.TrueForAll(lines, line => IsRight(line, ReadCourse(line)));
         Scenario = Scenario with { Steps = [.. _steps.OrderBy(step => step.At)], Nevers = _nevers, Only = _only };
@@ -88,6 +91,10 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
                 return ReadSeed(value);
             case ["servers", string value]:
                 return ReadServers(value);
+            case ["servers", _, _, ..]:
+                return ReadNames(words[1..]);
+            case ["product", _, ..]:
+                return ReadProduct(words[1..]);
             case ["zones", string value]:
                 return ReadZones(value);
             case ["faults", string value]:
@@ -152,6 +159,35 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
             ? null
             : new($"must be a whole number from 1 to {SimWorld.ServersMax}", text);
     }
+
+    private Problem? ReadNames(string[] names)
+    {
+        if (Array.Exists(names, static name => name.All(char.IsAsciiDigit)) || names.Length > SimWorld.ServersMax)
+        {
+            return Misused("servers");
+        }
+
+        string? taken = names.Where((name, place) => ScenarioWho.IsReserved(name)
+            || names.Take(place).Contains(name, StringComparer.OrdinalIgnoreCase)).FirstOrDefault();
+        ScenarioCluster named = Scenario.Cluster with { Servers = [.. names.Select(name => new ScenarioServer { Name = name })] };
+        Scenario = given is null ? Scenario with { Servers = names.Length, Cluster = named } : Scenario;
+        return taken is null ? null : new($"'{taken}' already means something else: choose another name", taken);
+    }
+
+    private Problem? ReadProduct(string[] words)
+    {
+        if (Products.Find(string.Join(' ', words)) is not { } product)
+        {
+            return new($"must be one of {string.Join(", ", Products.Words)}", words[0], Products.Words);
+        }
+
+        Scenario = Scenario with { Cluster = Scenario.Cluster with { Product = product } };
+        Scenario = _seen.Contains("for") ? Scenario : Scenario with { Duration = LengthFor(product) };
+        return null;
+    }
+
+    // Nomad can need more than a minute to notice that a server has failed.
+    private static Duration LengthFor(Product product) => Duration.Seconds(product == Product.RaftSim ? 60 : 180);
 
     private Problem? ReadZones(string text)
     {

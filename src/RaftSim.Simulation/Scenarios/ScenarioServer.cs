@@ -20,4 +20,7 @@ internal sealed record ScenarioServer
 
     /// <summary>Whether the server is already down when the run starts.</summary>
     public bool IsDown { get; init; }
+
+    /// <summary>For a member without a vote, how long it has been healthy; null if it has its vote by the policy.</summary>
+    public Duration? Waiting { get; init; }
 }

@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Scenarios;
 /// <param name="At">The time since the start of the run.</param>
 /// <param name="Text">The original text of the line.</param>
 /// <param name="Do">Carries out the line.</param>
-internal sealed record ScenarioStep(Duration At, string Text, Action<SimWorld> Do)
+internal sealed record ScenarioStep(Duration At, string Text, Action<Stage> Do)
 {
     /// <summary>Returns the line in the form that the parser accepts.</summary>
     public override string ToString() => $"at {At} {Text}";

@@ -8,48 +8,48 @@ internal sealed partial class ScenarioVerb
 {
     private static readonly Duration _restartTime = Duration.Seconds(1);
 
-    private static void Isolate(SimWorld world, int[] servers)
+    private static void Isolate(Stage stage, int[] servers)
     {
-        world.Tell("{who} is cut off from the others", servers);
+        stage.Tell("{who} is cut off from the others", servers);
         if (servers is [int server])
         {
-            world.Isolate(server);
+            stage.Isolate(server);
         }
         else
         {
-            world.Partition(servers);
+            stage.Partition(servers);
         }
     }
 
-    private static void Readdress(SimWorld world, int[] servers)
+    private static void Readdress(Stage stage, int[] servers)
     {
-        world.Tell("{who} restarts at a new address", servers);
-        world.Readdress(servers);
+        stage.Tell("{who} restarts at a new address", servers);
+        WorldOf(stage).Readdress(servers);
     }
 
-    private static void Transfer(SimWorld world, int asked, int to)
+    private static void Transfer(Stage stage, int asked, int to)
     {
-        world.Tell("the operator transfers leadership to {who}", to);
-        Ask(world, asked, new TransferLeadershipRequest(null, world.AddressOf(to).Value));
+        stage.Tell("the operator transfers leadership to {who}", to);
+        Ask(stage, asked, new TransferLeadershipRequest(null, stage.AddressOf(to).Value));
     }
 
-    private static void Remove(SimWorld world, int asked, int gone)
+    private static void Remove(Stage stage, int asked, int gone)
     {
-        world.Tell("the operator removes {who}", gone);
-        Ask(world, asked, new RemoveServerRequest(null, world.AddressOf(gone).Value));
+        stage.Tell("the operator removes {who}", gone);
+        Ask(stage, asked, new RemoveServerRequest(null, stage.AddressOf(gone).Value));
     }
 
     private Problem? FlapLink(string one, string other, string every, string time) =>
-        At(every, gap => At(time, span => Link(one, other, (world, from, to) =>
+        At(every, gap => At(time, span => Link(one, other, (stage, from, to) =>
         {
-            world.Tell($"the link between {world.NameOf(from)} and {world.NameOf(to)} fails and recovers every {gap} for {span}");
-            world.Flap(from, to, gap, span);
+            stage.Tell($"the link between {stage.NameOf(from)} and {stage.NameOf(to)} fails and recovers every {gap} for {span}");
+            stage.Script.Flap(from, to, gap, span);
         })));
 
     private Problem? Configure()
     {
         bool isNamed = !words[1].Contains('=', StringComparison.Ordinal);
-        AutopilotConfig config = settings;
+        AutopilotConfig config = cluster.Config;
         string[] changes = words[(isNamed ? 2 : 1)..];
         foreach (string setting in changes)
         {
@@ -61,10 +61,10 @@ internal sealed partial class ScenarioVerb
 
         return changes.Length == 0
             ? new("autopilot must be followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
-            : To(isNamed ? words[1] : Leader, (world, server) =>
+            : To(isNamed ? words[1] : Leader, (stage, server) =>
             {
-                world.Tell($"the operator sets {string.Join(", ", changes)}");
-                Ask(world, server, new SetAutopilotConfigRequest(config, null));
+                stage.Tell($"the operator sets {string.Join(", ", changes)}");
+                Ask(stage, server, new SetAutopilotConfigRequest(config, null));
             });
     }
 
@@ -72,10 +72,10 @@ internal sealed partial class ScenarioVerb
     private Problem? Add()
     {
         int[] servers = [.. Enumerable.Range(FirstAdded, ScenarioAddition.CountOf(words))];
-        return Always(world =>
+        return Always(stage =>
         {
-            world.Tell("{who} joins the cluster", servers);
-            Array.ForEach(servers, world.AddServer);
+            stage.Tell("{who} joins the cluster", servers);
+            Array.ForEach(servers, stage.Add);
         });
     }
 
@@ -85,7 +85,7 @@ internal sealed partial class ScenarioVerb
         down = hasTime ? down : _restartTime;
         string version = hasTime ? words[^2] : words[^1];
         return UpgradeVersion.Parse(version).IsValid
-            ? All(words.AsSpan(1..(hasTime ? ^2 : ^1)), (world, servers) => world.UpgradeInPlace(servers, version, down))
+            ? All(words.AsSpan(1..(hasTime ? ^2 : ^1)), (stage, servers) => stage.Script.UpgradeInPlace(servers, version, down))
             : new($"'{version}' must be a version, such as 1.9.0", version);
     }
 
@@ -102,17 +102,17 @@ internal sealed partial class ScenarioVerb
         string text = string.Join(' ', words);
         if (within < 0)
         {
-            return Always(world => Require(world, condition, text));
+            return Always(stage => Require(stage, condition, text));
         }
 
         return words.Length == within + 2
-            ? At(words[^1], span => Always(world => world.ExpectWithin(span, () => condition.WhyNot(world), text)))
+            ? At(words[^1], span => Always(stage => stage.Script.ExpectWithin(span, () => condition.WhyNot(stage), text)))
             : new("within must be followed by a time, such as 30s", words[^1]);
     }
 
-    private static void Require(SimWorld world, ScenarioCondition condition, string text)
+    private static void Require(Stage stage, ScenarioCondition condition, string text)
     {
-        if (condition.WhyNot(world) is { } butIs)
+        if (condition.WhyNot(stage) is { } butIs)
         {
             Fail($"{text}: but {butIs}");
         }

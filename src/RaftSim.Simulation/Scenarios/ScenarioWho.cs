@@ -35,19 +35,19 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
     /// <summary>
     /// Returns a function that finds one server when it is needed, or the problem if the word refers to no server.
     /// </summary>
-    public Problem? TryFind(string word, out Func<SimWorld, int> find)
+    public Problem? TryFind(string word, out Func<Stage, int> find)
     {
         int server = NumberOf(word);
         find = _ => server;
         if (word is Leader)
         {
-            find = world => world.Leader ?? throw ScenarioVerb.Failure("there is no leader");
+            find = stage => stage.Leader ?? throw ScenarioVerb.Failure("there is no leader");
             return null;
         }
 
         if (word is Follower)
         {
-            find = world => world.AnyUp(1, server => server != world.Leader) is [int one]
+            find = stage => stage.Script.AnyUp(1, server => server != stage.Leader) is [int one]
                 ? one
                 : throw ScenarioVerb.Failure("no follower is up");
             return null;
@@ -55,7 +55,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
 
         if (word is New)
         {
-            find = world => Enumerable.Range(founders, cluster.Added).LastOrDefault(world.IsHere, -1) is >= 0 and int last
+            find = stage => Enumerable.Range(founders, cluster.Added).LastOrDefault(stage.IsHere, -1) is >= 0 and int last
                 ? last
                 : throw ScenarioVerb.Failure("no server was added yet");
             return cluster.Added > 0 ? null : new("no line adds a server, such as: at 10s add 1", word);
@@ -67,10 +67,10 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
     /// <summary>
     /// Finds several servers by the names of servers and zones, and by <c>any N</c>, chosen by the seed among those up.
     /// </summary>
-    public Problem? TryFindAll(ReadOnlySpan<string> words, out Func<SimWorld, int[]> find)
+    public Problem? TryFindAll(ReadOnlySpan<string> words, out Func<Stage, int[]> find)
     {
-        List<Func<SimWorld, int[]>> parts = [];
-        find = world => [.. parts.SelectMany(part => part(world)).Distinct()];
+        List<Func<Stage, int[]>> parts = [];
+        find = stage => [.. parts.SelectMany(part => part(stage)).Distinct()];
         for (int i = 0; i < words.Length; i++)
         {
             string word = words[i];
@@ -83,7 +83,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
                     return new($"the number after 'any' must be from 1 to {_count}", words[i]);
                 }
 
-                parts.Add(world => world.AnyUp(number, _ => true));
+                parts.Add(stage => stage.Script.AnyUp(number, _ => true));
             }
             else if (word is AnyZone && !Zones.Any())
             {
@@ -91,26 +91,26 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
             }
             else if (word is AnyZone)
             {
-                parts.Add(world => world.AnyUp(1, _ => true) is [int one]
+                parts.Add(stage => stage.Script.AnyUp(1, _ => true) is [int one]
                     ? [.. Enumerable.Range(0, _count).Where(server => IsIn(server, cluster.ZoneOf(one, founders)))]
                     : []);
             }
             else if (word is All)
             {
-                parts.Add(world => [.. Enumerable.Range(0, world.ServerCount).Where(world.IsHere)]);
+                parts.Add(stage => [.. Enumerable.Range(0, stage.ServerCount).Where(stage.IsHere)]);
             }
             else if (ZoneOf(word) is { } zone)
             {
                 int[] servers = [.. Enumerable.Range(0, _count).Where(server => IsIn(server, zone))];
-                parts.Add(world => [.. servers.Where(world.IsHere)]);
+                parts.Add(stage => [.. servers.Where(stage.IsHere)]);
             }
-            else if (TryFind(word, out Func<SimWorld, int> one) is { } problem)
+            else if (TryFind(word, out Func<Stage, int> one) is { } problem)
             {
                 return problem;
             }
             else
             {
-                parts.Add(world => [one(world)]);
+                parts.Add(stage => [one(stage)]);
             }
         }
 
@@ -138,7 +138,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
         }
 
         bool isNumber = Decision.TryParseServer(word.Replace('S', 's'), out int number);
-        return isNumber && cluster.At(number).Name.Length == 0 ? number : -1;
+        return isNumber && (number >= founders || cluster.At(number).Name.Length == 0) ? number : -1;
     }
 
     private Problem Unknown(string word)

@@ -71,6 +71,11 @@ public sealed record SimScenario
     internal bool IsScript => Steps.Count > 0 || Nevers.Count > 0 || Requirements.Count > 0 || StartsSettled
         || !ReferenceEquals(Cluster, ScenarioCluster.Plain);
 
+    /// <summary>
+    /// The time at which the cluster is exactly as its lines describe it: at the first event, or at 10 s if that is earlier.
+    /// </summary>
+    internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
+
     /// <summary>The number of servers at the end of the run.</summary>
     internal int ServerCount => IsSwarm
         ? ClusterShape.Of(Seed, Servers, Zones, Faults, (Calm & SwarmTraits.Zones) != SwarmTraits.None).Servers
@@ -130,19 +135,36 @@ public sealed record SimScenario
         Duration gap = RequestGap ?? Duration.Milliseconds(200);
         SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = gap };
         SimWorld world = asked.World();
-        StoryTeller teller = new(world);
-        world.Teller = teller;
+        StoryTeller teller = new(world.Stage!);
+        world.Stage!.Teller = teller;
         prepare?.Invoke(world);
         return teller.End(seed, world.Play(Duration));
     }
 
+    /// <summary>
+    /// The same as <see cref="Tell"/>, but throws <see cref="OperationCanceledException"/> as soon as
+    /// <paramref name="isCancelled"/> returns true.
+    /// </summary>
+    internal RunStory TellUnless(Func<bool> isCancelled, ulong seed, Action<SimWorld>? prepare = null) => Tell(seed, world =>
+    {
+        world.IsCancelled = isCancelled;
+        prepare?.Invoke(world);
+    });
+
     /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>
+    /// <exception cref="InvalidOperationException">The scenario is about another product than RaftSim.</exception>
     /// <param name="trace">Receives a trace of all events. Default: no trace.</param>
     /// <param name="decisions">Records the decisions that take effect. Default: no record.</param>
     /// <param name="adjust">Changes the options of the world, such as its checkers. Default: no change.</param>
     public SimWorld World(
         TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null)
     {
+        if (Cluster.Product != Product.RaftSim)
+        {
+            throw new InvalidOperationException(
+                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; use Tell or raftsim what-if");
+        }
+
         Func<SimOptions, SimOptions> make = adjust ?? (options => options);
         SimWorld world = IsSwarm
             ? SimWorld.MakeSwarm(Seed, Servers, Zones, Faults, Calm, make)
@@ -183,7 +205,9 @@ public sealed record SimScenario
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         List<string> lines = [string.Create(culture, $"seed {Seed}")];
-        AddIf(Servers is not null, string.Create(culture, $"servers {Servers}"));
+        string[]? names = IsSwarm ? null : Cluster.ListedNames(ServerCount - Cluster.Added);
+        AddIf(names is not null, $"servers {string.Join(' ', names ?? [])}");
+        AddIf(names is null && Servers is not null, string.Create(culture, $"servers {Servers}"));
         AddIf(IsSwarm, "swarm");
         AddIf(Zones is not null, string.Create(culture, $"zones {Zones}"));
         lines.AddRange(Cluster.Write(ServerCount - Cluster.Added));

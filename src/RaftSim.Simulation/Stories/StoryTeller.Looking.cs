@@ -1,6 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Stories;
 
@@ -40,12 +41,12 @@ internal sealed partial class StoryTeller
 
     private void Refuse(in ServerEvent raised, string key)
     {
-        int? server = world.NumberOf(raised.Subject);
+        int? server = stage.NumberOf(raised.Subject);
         string text = raised.Text.Replace(".global", "", StringComparison.Ordinal);
         text = server is int number ? text.Replace($" s{number}:", $" {StoryText.Who}:", StringComparison.Ordinal) : text;
         text = text.Replace("kept ", $"{Autopilot} keeps ", StringComparison.Ordinal)
             .Replace("did not ", $"{Autopilot} does not ", StringComparison.Ordinal);
-        Add(StoryText.Rename(text, world.NameOf), server ?? -1, key);
+        Add(StoryText.Rename(text, stage.NameOf), server ?? -1, key);
     }
 
     private void Look()
@@ -53,10 +54,10 @@ internal sealed partial class StoryTeller
         LookForLeader();
         StoryHealth health = StoryHealth.NoLeader;
         int tolerance = 0;
-        if (world.Leader is int leader)
+        if (stage.Votes is { } votes)
         {
-            LookAtVotes(world.Status(leader));
-            AutopilotState? state = world.Node(leader).AutopilotState;
+            LookAtVotes(votes);
+            AutopilotState? state = stage.Health;
             (_, health, tolerance) = _reports.FindLast(static report => report.Health != StoryHealth.NoLeader);
             if (state is not null)
             {
@@ -71,9 +72,9 @@ internal sealed partial class StoryTeller
 
     private void Report(StoryHealth health, int tolerance)
     {
-        Duration now = world.SinceStart;
-        _leaderless += health == StoryHealth.NoLeader ? SimWorld.LookEvery : Duration.Zero;
-        _onTheBrink += tolerance == 0 ? SimWorld.LookEvery : Duration.Zero;
+        Duration now = stage.SinceStart;
+        _leaderless += health == StoryHealth.NoLeader ? Script.LookEvery : Duration.Zero;
+        _onTheBrink += tolerance == 0 ? Script.LookEvery : Duration.Zero;
         _healthyFrom = health == StoryHealth.Healthy ? _healthyFrom ?? now : null;
         if (_reports.Count == 0 || _reports[^1].Health != health || _reports[^1].Tolerance != tolerance)
         {
@@ -88,11 +89,11 @@ internal sealed partial class StoryTeller
 
     private void LookForLeader()
     {
-        int? leader = world.Leader;
+        int? leader = stage.Leader;
         if (leader is null)
         {
-            _lostAt ??= world.SinceStart;
-            if (world.SinceStart - _lostAt == _shortGap)
+            _lostAt ??= stage.SinceStart;
+            if (stage.SinceStart - _lostAt == _shortGap)
             {
                 _events.Add(new(_lostAt.Value, "there is no leader", -1, "leaderless"));
             }
@@ -100,7 +101,7 @@ internal sealed partial class StoryTeller
             return;
         }
 
-        string gap = _lostAt is { } lost ? $", after {RunStory.Round(world.SinceStart - lost)} without a leader" : "";
+        string gap = _lostAt is { } lost ? $", after {RunStory.Round(stage.SinceStart - lost)} without a leader" : "";
         if (leader != _leader || gap.Length > 0)
         {
             Add($"{StoryText.Who} becomes the leader{(leader == _leader ? " again" : "")}{gap}", leader.Value, "leads");
@@ -110,10 +111,9 @@ internal sealed partial class StoryTeller
         _lostAt = null;
     }
 
-    private void LookAtVotes(in RaftStatus status)
+    private void LookAtVotes(Configuration votes)
     {
-        Configuration votes = status.Configuration;
-        if (ReferenceEquals(votes, _votes) || status.ConfigurationIndex > status.Commit)
+        if (ReferenceEquals(votes, _votes) || !stage.AreVotesCommitted)
         {
             return;
         }
@@ -151,7 +151,7 @@ internal sealed partial class StoryTeller
             isByAutopilot |= _issued.Remove((id, action));
         }
 
-        if (world.NumberOf(id) is int server)
+        if (stage.NumberOf(id) is int server)
         {
             Add(isByAutopilot ? byAutopilot : otherwise, server, key);
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Raft;
+using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Stories;
 
@@ -7,8 +8,8 @@ namespace RaftSim.Simulation.Stories;
 /// Records a run as an operator would observe it: what happens to servers, what autopilot does, and what the cluster
 /// reports. It observes the world ten times a second and does not affect the run.
 /// </summary>
-/// <param name="world">The world.</param>
-internal sealed partial class StoryTeller(SimWorld world)
+/// <param name="stage">The cluster.</param>
+internal sealed partial class StoryTeller(Stage stage)
 {
     // A shorter time without a leader is reported only at its end.
     private static readonly Duration _shortGap = Duration.Seconds(3);
@@ -29,7 +30,7 @@ internal sealed partial class StoryTeller(SimWorld world)
         Look();
         _events.Clear();
         _hasBegun = true;
-        world.Watch(() =>
+        stage.Script.Watch(() =>
         {
             Look();
             return true;
@@ -50,7 +51,7 @@ internal sealed partial class StoryTeller(SimWorld world)
         BeginQuiet();
         foreach (int server in servers)
         {
-            _restarting[server] = world.SinceStart + _shortGap;
+            _restarting[server] = stage.SinceStart + _shortGap;
             Add(form, server, "");
         }
 
@@ -71,14 +72,14 @@ internal sealed partial class StoryTeller(SimWorld world)
         string[] words = what.Split(' ', 2);
         if (!Decision.TryParseServer(words[0], out int server) || words[1].StartsWith("and ", StringComparison.Ordinal))
         {
-            Add(StoryText.Rename(what, world.NameOf), -1, "");
+            Add(StoryText.Rename(what, stage.NameOf), -1, "");
             return;
         }
 
         // The story already mentions a requested stop and a planned restart.
         string does = words[1].Split("; unsynced data: ")[0];
         bool isKnown = does is "stops" || does.StartsWith("receives request", StringComparison.Ordinal)
-            || (does is "starts" && _restarting.TryGetValue(server, out Duration until) && world.SinceStart <= until);
+            || (does is "starts" && _restarting.TryGetValue(server, out Duration until) && stage.SinceStart <= until);
         if (!isKnown)
         {
             Add($"{StoryText.Who} {(does is "is asked to stop" ? "stops" : does)}", server, "");
@@ -95,7 +96,7 @@ internal sealed partial class StoryTeller(SimWorld world)
     /// <summary>Handles the end of the run.</summary>
     public RunStory End(ulong seed, SimulationResult result)
     {
-        Duration end = world.SinceStart;
+        Duration end = stage.SinceStart;
         if (_lostAt is { } lost && end - lost < _shortGap)
         {
             _events.Add(new(lost, "there is no leader", -1, "leaderless"));
@@ -110,7 +111,7 @@ internal sealed partial class StoryTeller(SimWorld world)
         string course = string.Join(' ', _events.Where(one => one.Key.Length > 0).GroupBy(one => one.Key, StringComparer.Ordinal)
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(group => $"{group.Key}:{group.Select(one => one.Server).Distinct().Count()}"));
-        IReadOnlyList<StoryLine> lines = StoryLines.Make(_events, world.NameOf, ReportAt);
+        IReadOnlyList<StoryLine> lines = StoryLines.Make(_events, stage.NameOf, ReportAt);
         return new RunStory
         {
             Seed = seed,
@@ -119,32 +120,32 @@ internal sealed partial class StoryTeller(SimWorld world)
             Leaderless = _leaderless,
             OnTheBrink = _onTheBrink,
             HealthyFrom = _healthyFrom,
-            StartedAt = world.Now - end,
+            StartedAt = stage.Now - end,
             Result = result,
             Course = string.Create(CultureInfo.InvariantCulture, $"{course} {last} {Voters.Count()}"),
         };
     }
 
     private IEnumerable<int> Voters => Members.Where(member => member.Suffrage == Suffrage.Voter)
-        .Select(member => world.NumberOf(member.Id) ?? -1).Where(server => server >= 0).Order();
+        .Select(member => stage.NumberOf(member.Id) ?? -1).Where(server => server >= 0).Order();
 
     private IEnumerable<ConfiguredServer> Members => _votes?.Servers.ToArray() ?? [];
 
     private string Describe()
     {
         int[] voters = [.. Voters];
-        string[] down = [.. voters.Where(server => !world.IsUp(server)).Select(world.NameOf)];
-        string leads = world.Leader is int leader ? $"{world.NameOf(leader)} is the leader" : "there is no leader";
+        string[] down = [.. voters.Where(server => !stage.IsUp(server)).Select(stage.NameOf)];
+        string leads = stage.Leader is int leader ? $"{stage.NameOf(leader)} is the leader" : "there is no leader";
         string votes = string.Create(CultureInfo.InvariantCulture, $"{voters.Length} voter{(voters.Length == 1 ? "" : "s")}");
         string missing = down.Length == 0 ? "" : $", of which {StoryText.Join(down)} {(down.Length > 1 ? "are" : "is")} down";
-        return $"{leads}; {votes}: {StoryText.Join([.. voters.Select(world.NameOf)])}{missing}";
+        return $"{leads}; {votes}: {StoryText.Join([.. voters.Select(stage.NameOf)])}{missing}";
     }
 
-    private void Add(string form, int server, string key) => _events.Add(new(world.SinceStart, form, server, key));
+    private void Add(string form, int server, string key) => _events.Add(new(stage.SinceStart, form, server, key));
 
     private (StoryHealth Health, int Tolerance) ReportAt(Duration time)
     {
-        (_, StoryHealth health, int tolerance) = _reports.FindLast(report => report.At <= time + SimWorld.LookEvery);
+        (_, StoryHealth health, int tolerance) = _reports.FindLast(report => report.At <= time + Script.LookEvery);
         return (health, tolerance);
     }
 }

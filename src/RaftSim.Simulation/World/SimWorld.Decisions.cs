@@ -31,7 +31,8 @@ public sealed partial class SimWorld
 
     // Whether everything takes place as the seed decides it, and nothing else.
     private bool IsWhole =>
-        _only is null && _calm == SwarmTraits.None && _steps.Count == 0 && (_planned is null || _planned == _duration)
+        _only is null && _calm == SwarmTraits.None && Stage?.Scenario.Steps.Count is null or 0
+        && (_planned is null || _planned == _duration)
             && !_isAdjusted && ReferenceEquals(_work, _drawnWork) && ReferenceEquals(_plan, _drawnPlan);
 
     private bool HasEveryRequest => _only?.Contains(Decision.EveryRequest) != false;

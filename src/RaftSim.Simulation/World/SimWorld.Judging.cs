@@ -316,7 +316,7 @@ public sealed partial class SimWorld
         {
             world._hash.Add(OutputDigest.Of(serverEvent));
             world.Record?.Raised(server.Number, serverEvent);
-            world.Teller?.Raised(serverEvent);
+            world.Stage?.Teller?.Raised(serverEvent);
             if (world.Trace is not null)
             {
                 world.Tell(server, $"{serverEvent.Kind}: {serverEvent.Text}");

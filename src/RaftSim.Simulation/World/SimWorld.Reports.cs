@@ -36,7 +36,7 @@ public sealed partial class SimWorld
     internal void Say(string what)
     {
         Trace?.WriteLine($"{Now} {what}");
-        Teller?.Said(what);
+        Stage?.Teller?.Said(what);
         Record?.Said(what, _cause is int place ? Decisions?.Entries[place].Decision : null);
         if (_cause is int cause)
         {

@@ -1,6 +1,5 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
-using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
@@ -20,7 +19,6 @@ public sealed partial class SimWorld
     private LivenessUnderFaults? _underFaults;
     private bool _isRecoverable = true;
     private WorkloadDriver? _workload;
-    private IReadOnlyList<ScenarioStep> _steps = [];
 
     /// <summary>Chooses the faults of <see cref="Run"/>. Default: none.</summary>
     public SimWorld WithFaults(FaultPlan plan)
@@ -107,13 +105,13 @@ public sealed partial class SimWorld
         _injector = new FaultInjector(this, _plan, planned);
         _workload = new WorkloadDriver(this, _work);
         _injector.Begin();
-        if (!_isScripted)
+        if (Stage?.Scenario.Cluster.Added is null or 0)
         {
             new Handover(this, _injector, planned).Begin();
         }
 
         _workload.Begin();
-        BeginScenario();
+        Stage?.Script.Begin(duration);
     }
 
     // Faults seldom leave a majority undisturbed for as long as the checkers of liveness under faults need. The 12 s are time for

@@ -112,7 +112,7 @@ public sealed class ClusterScenarioTests
             """);
         SimScenario again = SimScenario.Parse(story.ToString());
         Assert.Equal(story.ToString(), again.ToString());
-        Assert.Contains("\nname nomad-1 s0\n", story.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\nservers nomad-1 s1 s2 s3 s4\n", story.ToString(), StringComparison.Ordinal);
         Assert.Equal(story.Run().TraceHash, again.Run().TraceHash);
     }
 
@@ -134,7 +134,7 @@ public sealed class ClusterScenarioTests
     public void Servers_may_have_names_that_look_like_numbers()
     {
         SimScenario story = SimScenario.Parse("name s1 s0\nname s2 s1\nname s3 s2\nat 1s stop s3\nat 2s stop S1");
-        Assert.Contains("\nname s1 s0\nname s2 s1\nname s3 s2\n", story.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\nservers s1 s2 s3\n", story.ToString(), StringComparison.Ordinal);
         Assert.False(SimScenario.TryParse(story + "at 3s stop s0", out _, out string error));
         Assert.EndsWith("there is no s0: servers are s1, s2, s3", error, StringComparison.Ordinal);
     }

@@ -23,10 +23,12 @@ public sealed class HealTests
             SortedDictionary<string, int> open = new(StringComparer.Ordinal);
             SimulationResult result = new SimWorld(seed, servers: 2) { Trace = trace }
                 .WithFaults(FaultPlan.Of(kind))
-                .WithSteps([.. Enumerable.Range(1, 590).Select(step => new ScenarioStep(
-                    Duration.Milliseconds(100 * step), step % 8 == 0 ? "heal" : "look", world => Look(world, step)))])
+                .WithScenario(new SimScenario { Seed = seed, Steps = [.. Enumerable.Range(1, 590).Select(StepAt)] })
                 .Run(Duration.Seconds(60));
             Assert.Null(result.Violation);
+
+            ScenarioStep StepAt(int step) => new(
+                Duration.Milliseconds(100 * step), step % 8 == 0 ? "heal" : "look", stage => Look(((WorldStage)stage).World, step));
 
             void Look(SimWorld world, int step)
             {

@@ -1,0 +1,35 @@
+namespace RaftSim.Simulation.Scenarios;
+
+/// <summary>The product whose servers a question is about.</summary>
+internal enum Product : byte
+{
+    /// <summary>RaftSim's own servers.</summary>
+    RaftSim,
+
+    /// <summary>Nomad's community edition, which ignores redundancy zones, read replicas and upgrade migrations.</summary>
+    Nomad,
+
+    /// <summary>Nomad Enterprise, as its documentation describes it.</summary>
+    NomadEnterprise,
+}
+
+/// <summary>The names of products.</summary>
+internal static class Products
+{
+    private static readonly string[] _words = ["raftsim", "nomad", "nomad-enterprise"];
+    private static readonly string[] _titles = ["RaftSim", "Nomad", "Nomad Enterprise"];
+
+    /// <summary>The words of all products in the language.</summary>
+    public static IReadOnlyList<string> Words => _words;
+
+    /// <summary>The word in the language.</summary>
+    public static string Word(this Product product) => _words[(int)product];
+
+    /// <summary>The name in a sentence.</summary>
+    public static string Title(this Product product) => _titles[(int)product];
+
+    /// <summary>Finds a product by its word or its title, in any letter case; null if there is none.</summary>
+    public static Product? Find(string text) =>
+        Array.FindIndex(_words, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
+            is >= 0 and int place ? (Product)place : null;
+}

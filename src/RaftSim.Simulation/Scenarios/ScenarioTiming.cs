@@ -1,0 +1,116 @@
+using System.Globalization;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Scenarios;
+
+/// <summary>
+/// The settings of the line <c>timing</c>: what every server has in its own configuration, unlike the replicated settings of
+/// autopilot. Null means the product's default.
+/// </summary>
+internal sealed record ScenarioTiming
+{
+    private const int MultiplierMax = 10;
+
+    private static readonly Duration _timeMin = Duration.Milliseconds(1);
+    private static readonly Duration _timeMax = Duration.Seconds(3600);
+
+    private static readonly string[] _ofRaftSim =
+    [
+        nameof(ElectionTimeout), nameof(HeartbeatInterval), nameof(FailureTimeout), nameof(AutopilotStateInterval),
+        nameof(AutopilotReconcileInterval),
+    ];
+
+    private static readonly string[] _ofNomad = ["raft_multiplier", "leave_on_terminate"];
+
+    /// <summary>No setting is given.</summary>
+    public static ScenarioTiming Default { get; } = new();
+
+    /// <summary>RaftSim's <see cref="ServerOptions.ElectionTimeout"/>.</summary>
+    public Duration? ElectionTimeout { get; init; }
+
+    /// <summary>RaftSim's <see cref="ServerOptions.HeartbeatInterval"/>.</summary>
+    public Duration? HeartbeatInterval { get; init; }
+
+    /// <summary>RaftSim's <see cref="ServerOptions.FailureTimeout"/>.</summary>
+    public Duration? FailureTimeout { get; init; }
+
+    /// <summary>RaftSim's <see cref="ServerOptions.AutopilotStateInterval"/>.</summary>
+    public Duration? AutopilotStateInterval { get; init; }
+
+    /// <summary>RaftSim's <see cref="ServerOptions.AutopilotReconcileInterval"/>.</summary>
+    public Duration? AutopilotReconcileInterval { get; init; }
+
+    /// <summary>Nomad's <c>raft_multiplier</c>, which scales Raft's timeouts.</summary>
+    public int? RaftMultiplier { get; init; }
+
+    /// <summary>Nomad's <c>leave_on_terminate</c>: a server that gets SIGTERM leaves the cluster.</summary>
+    public bool? LeaveOnTerminate { get; init; }
+
+    /// <summary>Changes one setting of a product. Returns the problem if it is invalid.</summary>
+    public static Problem? TryRead(string setting, Product product, ref ScenarioTiming timing)
+    {
+        string[] parts = setting.Split('=');
+        string[] names = product == Product.RaftSim ? _ofRaftSim : _ofNomad;
+        string? name = Array.Find(names, name => string.Equals(Bare(name), Bare(parts[0]), StringComparison.OrdinalIgnoreCase));
+        if (parts.Length != 2 || name is null)
+        {
+            return new(
+                $"'{setting}' is not a timing setting of {product.Title()}: "
+                    + $"use NAME=VALUE with one of {string.Join(", ", names)}",
+                setting, name is null ? names : null);
+        }
+
+        bool isFlag = bool.TryParse(parts[1], out bool flag);
+        bool isFactor = int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int factor)
+            && factor is >= 1 and <= MultiplierMax;
+        bool isTime = Duration.TryParse(parts[1].ToLowerInvariant(), out Duration time, out _)
+            && time >= _timeMin && time <= _timeMax;
+        string timeRule = $"must be a time from {_timeMin} to 1h, such as 500ms";
+        (ScenarioTiming changed, bool isRight, string rule) = name switch
+        {
+            nameof(ElectionTimeout) => (timing with { ElectionTimeout = time }, isTime, timeRule),
+            nameof(HeartbeatInterval) => (timing with { HeartbeatInterval = time }, isTime, timeRule),
+            nameof(FailureTimeout) => (timing with { FailureTimeout = time }, isTime, timeRule),
+            nameof(AutopilotStateInterval) => (timing with { AutopilotStateInterval = time }, isTime, timeRule),
+            nameof(AutopilotReconcileInterval) => (timing with { AutopilotReconcileInterval = time }, isTime, timeRule),
+            "raft_multiplier" => (timing with { RaftMultiplier = factor }, isFactor, $"must be from 1 to {MultiplierMax}"),
+            _ => (timing with { LeaveOnTerminate = flag }, isFlag, "must be true or false"),
+        };
+        timing = isRight ? changed : timing;
+        return isRight ? null : new($"'{setting}': {rule}", setting);
+    }
+
+    /// <summary>Returns the options of a RaftSim server with these settings.</summary>
+    public ServerOptions ApplyTo(ServerOptions options) => options with
+    {
+        ElectionTimeout = ElectionTimeout ?? options.ElectionTimeout,
+        HeartbeatInterval = HeartbeatInterval ?? options.HeartbeatInterval,
+        FailureTimeout = FailureTimeout ?? options.FailureTimeout,
+        AutopilotStateInterval = AutopilotStateInterval ?? options.AutopilotStateInterval,
+        AutopilotReconcileInterval = AutopilotReconcileInterval ?? options.AutopilotReconcileInterval,
+    };
+
+    /// <summary>Returns the problem if a RaftSim server would refuse these settings.</summary>
+    public Problem? Check()
+    {
+        ServerAddress address = new("s0:1");
+        ServerOptions plain = new() { Name = "s0", Address = address, Peers = [new("s0", address)], WallClockOrigin = default };
+        return ApplyTo(plain).Problems() is [string first, ..] ? first : null;
+    }
+
+    /// <summary>Returns the given settings of a product in the form that the parser accepts; empty if there are none.</summary>
+    public string Write(Product product)
+    {
+        Duration?[] times =
+            [ElectionTimeout, HeartbeatInterval, FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval];
+        string?[] ofNomad =
+            [RaftMultiplier?.ToString(CultureInfo.InvariantCulture), LeaveOnTerminate?.ToString().ToLowerInvariant()];
+        IEnumerable<(string Name, string? Value)> settings = product == Product.RaftSim
+            ? _ofRaftSim.Zip(times.Select(static time => time?.ToString()))
+            : _ofNomad.Zip(ofNomad);
+        return string.Join(
+            ' ', settings.Where(static one => one.Value is not null).Select(static one => $"{one.Name}={one.Value}"));
+    }
+
+    private static string Bare(string name) => string.Concat(name.Where(static letter => letter is not ('-' or '_')));
+}

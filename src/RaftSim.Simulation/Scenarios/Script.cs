@@ -1,0 +1,187 @@
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Scenarios;
+
+/// <summary>Carries out the lines of a scenario in one run: timed actions, expectations and forbidden conditions.</summary>
+/// <param name="stage">The cluster.</param>
+internal sealed class Script(Stage stage)
+{
+    private readonly List<Func<bool>> _looks = [];
+    private Duration _duration;
+    private bool _isLookDue;
+    private ulong _choices;
+
+    /// <summary>The time between two observations of <see cref="Watch"/>.</summary>
+    public static Duration LookEvery { get; } = Duration.Milliseconds(100);
+
+    /// <summary>When the scenario's clock started.</summary>
+    public Duration StartedAt { get; private set; }
+
+    /// <summary>Starts the scenario's clock for a run of this length.</summary>
+    public void Begin(Duration duration)
+    {
+        StartedAt = stage.Now;
+        _duration = duration;
+        foreach (ScenarioStep step in stage.Scenario.Steps)
+        {
+            stage.Later(step.At, () => Carry(step));
+        }
+
+        foreach (ScenarioNever never in stage.Scenario.Nevers)
+        {
+            WatchFor(never);
+        }
+
+        stage.Teller?.Begin();
+    }
+
+    /// <summary>Returns random servers that are up, in the order of their numbers. The seed decides which.</summary>
+    public int[] AnyUp(int count, Func<int, bool> mayBe)
+    {
+        Draw draw = Draw.Of(stage.Scenario.Seed, Concern.Scenario).At(++_choices);
+        int[] up = [.. Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsUp(server) && mayBe(server))];
+        return [.. up.OrderBy(server => draw.At(server).Bits(Draw.OnlyValue)).Take(count).Order()];
+    }
+
+    /// <summary>Calls a function ten times a second until it returns false.</summary>
+    public void Watch(Func<bool> look)
+    {
+        _looks.Add(look);
+        LookLater();
+    }
+
+    /// <summary>Lets a link fail and recover repeatedly.</summary>
+    public void Flap(int one, int other, Duration every, Duration span)
+    {
+        Duration end = stage.Now + span;
+        Change(isCut: true);
+
+        void Change(bool isCut)
+        {
+            // The story already mentions the flapping link as a whole.
+            stage.Teller?.BeginQuiet();
+            if (isCut && stage.Now < end)
+            {
+                stage.CutLink(one, other);
+            }
+            else
+            {
+                stage.MendLink(one, other);
+            }
+
+            stage.Teller?.EndQuiet();
+            if (stage.Now < end)
+            {
+                stage.Later(every / 2, () => Change(!isCut));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Restarts servers with another version, one after the other. Each restart waits until the cluster is healthy
+    /// again.
+    /// </summary>
+    public void UpgradeInPlace(int[] servers, string version, Duration down)
+    {
+        int next = 0;
+        Duration restarted = Duration.Zero;
+        Watch(Go);
+
+        bool Go()
+        {
+            bool isReady = stage.Now >= restarted && stage.Health is { Healthy: true };
+            if ((isReady || next == 0) && next < servers.Length)
+            {
+                int server = servers[next++];
+
+                // Only an autopilot state that was computed after the restart shows whether the cluster is healthy.
+                restarted = stage.Now + down + (stage.HealthInterval * 3);
+                stage.Tell($"{{who}} restarts as version {version}", server);
+                stage.Upgrade(server, version, down);
+            }
+
+            return next < servers.Length;
+        }
+    }
+
+    /// <summary>Requires that a condition holds within a time, or at the end of the run.</summary>
+    public void ExpectWithin(Duration span, Func<string?> whyNot, string text)
+    {
+        Duration end = stage.Now + span;
+        Watch(() =>
+        {
+            string? why = whyNot();
+            if (why is not null && (stage.Now >= end || stage.SinceStart + LookEvery > _duration))
+            {
+                throw ScenarioVerb.Failure($"{text}: but {why}");
+            }
+
+            return why is not null;
+        });
+    }
+
+    private void Carry(ScenarioStep step)
+    {
+        stage.Say($"scenario: {step}");
+        Attempt(() => step.Do(stage));
+        stage.Teller?.EndQuiet();
+    }
+
+    // A failed expectation is part of a story. Without a story, it ends the run.
+    private void Attempt(Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (ViolationException broken)
+            when (stage.Teller is not null && string.Equals(broken.Checker, ScenarioVerb.Name, StringComparison.Ordinal))
+        {
+            stage.Teller.Broke(broken.Message);
+        }
+    }
+
+    private void Look()
+    {
+        _isLookDue = false;
+        foreach (Func<bool> look in _looks.ToArray())
+        {
+            bool goesOn = false;
+            Attempt(() => goesOn = look());
+            if (!goesOn)
+            {
+                _looks.Remove(look);
+            }
+        }
+
+        LookLater();
+    }
+
+    private void LookLater()
+    {
+        if (!_isLookDue && _looks.Count > 0)
+        {
+            _isLookDue = true;
+            stage.Later(LookEvery, Look);
+        }
+    }
+
+    // A cluster that is still forming has no leader, so forbidden conditions are checked only after the first election.
+    private void WatchFor(ScenarioNever never)
+    {
+        Duration? since = null;
+        bool hasBegun = false;
+        Watch(() =>
+        {
+            hasBegun |= stage.Leader is not null;
+            since = hasBegun && never.WhyNot(stage) is null ? since ?? stage.Now : null;
+            if (since is { } begin && stage.Now - begin >= never.Span)
+            {
+                throw ScenarioVerb.Failure($"{never.Text}: but it was true at {(begin - StartedAt).Rounded()}"
+                    + (never.Span > Duration.Zero ? $", for at least {never.Span}" : ""));
+            }
+
+            return true;
+        });
+    }
+}

@@ -1,0 +1,145 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Simulation.Scenarios;
+
+/// <summary>
+/// The cluster on which a scenario is played: what its lines can observe and do. There are two kinds, RaftSim's own servers
+/// (<see cref="WorldStage"/>) and a model of Nomad's. Servers are numbered from 0.
+/// </summary>
+internal abstract class Stage
+{
+    /// <summary>Creates a stage for one run of a scenario.</summary>
+    protected Stage(SimScenario scenario)
+    {
+        Scenario = scenario;
+        Script = new Script(this);
+    }
+
+    /// <summary>The scenario, with the seed of this run.</summary>
+    public SimScenario Scenario { get; }
+
+    /// <summary>Carries out the lines of the scenario.</summary>
+    public Script Script { get; }
+
+    /// <summary>Records the story of the run. Default: no story. The run is the same with and without it.</summary>
+    public StoryTeller? Teller { get; set; }
+
+    /// <summary>The time since the servers first started.</summary>
+    public abstract Duration Now { get; }
+
+    /// <summary>The time on the scenario's clock.</summary>
+    public Duration SinceStart => Now - Script.StartedAt;
+
+    /// <summary>The number of servers, including those that are added later.</summary>
+    public abstract int ServerCount { get; }
+
+    /// <summary>The server that leads; null for none.</summary>
+    public abstract int? Leader { get; }
+
+    /// <summary>The leader's latest configuration; null without a leader.</summary>
+    public abstract Configuration? Votes { get; }
+
+    /// <summary>Whether <see cref="Votes"/> is committed.</summary>
+    public abstract bool AreVotesCommitted { get; }
+
+    /// <summary>The health that the leader reports; null without a leader, and before its first check.</summary>
+    public abstract AutopilotState? Health { get; }
+
+    /// <summary>The time between two checks of health.</summary>
+    public abstract Duration HealthInterval { get; }
+
+    /// <summary>The highest index that any server has committed.</summary>
+    public abstract LogIndex Committed { get; }
+
+    /// <summary>Returns the name of a server in the scenario.</summary>
+    public string NameOf(int server) => Scenario.Cluster.NameOf(server);
+
+    /// <inheritdoc cref="NameOf(int)"/>
+    public string NameOf(ServerId id) => NumberOf(id) is int server ? NameOf(server) : id.ToString();
+
+    /// <summary>Returns the number of the server with an id; null if there is none.</summary>
+    public int? NumberOf(ServerId id)
+    {
+        for (int server = 0; server < ServerCount; server++)
+        {
+            if (IdOf(server) == id)
+            {
+                return server;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Adds a planned action to the story, instead of its single steps.</summary>
+    public void Tell(string form, params ReadOnlySpan<int> servers) => Teller?.Tell(form, servers);
+
+    /// <summary>Returns the id that a server has now.</summary>
+    public abstract ServerId IdOf(int server);
+
+    /// <summary>Returns the address that a server has now.</summary>
+    public abstract ServerAddress AddressOf(int server);
+
+    /// <summary>Returns whether a server's process runs.</summary>
+    public abstract bool IsUp(int server);
+
+    /// <summary>Returns whether a server exists, up or down. One that is added later does not yet.</summary>
+    public abstract bool IsHere(int server);
+
+    /// <summary>Schedules an action.</summary>
+    public abstract void Later(Duration span, Action action);
+
+    /// <summary>Reports something that happens to the cluster. Servers are named by their numbers, as s0.</summary>
+    public abstract void Say(string what);
+
+    /// <inheritdoc cref="SimWorld.Crash(int, SimDiskCrash)"/>
+    public abstract void Crash(int server, SimDiskCrash loss);
+
+    /// <inheritdoc cref="SimWorld.Kill"/>
+    public abstract void Kill(int server);
+
+    /// <summary>Sends SIGTERM to a server. Does nothing if it is down.</summary>
+    public abstract void Shutdown(int server);
+
+    /// <inheritdoc cref="SimWorld.Restart"/>
+    public abstract void Restart(int server);
+
+    /// <summary>Stops a server as <see cref="Shutdown"/> does, and starts it with another version after a time.</summary>
+    public abstract void Upgrade(int server, string version, Duration down);
+
+    /// <inheritdoc cref="SimWorld.Wipe(int)"/>
+    public abstract void Wipe(int server);
+
+    /// <inheritdoc cref="SimWorld.Pause(int, Duration)"/>
+    public abstract void Pause(int server, Duration span);
+
+    /// <summary>Starts a new server, which asks the members that are up for admission.</summary>
+    public abstract void Add(int server);
+
+    /// <inheritdoc cref="SimWorld.Isolate"/>
+    public abstract void Isolate(int server);
+
+    /// <inheritdoc cref="SimWorld.Partition"/>
+    public abstract void Partition(int[] side);
+
+    /// <inheritdoc cref="SimWorld.Block"/>
+    public abstract void Block(int from, int to);
+
+    /// <inheritdoc cref="SimWorld.CutLink(int, int)"/>
+    public abstract void CutLink(int one, int other);
+
+    /// <inheritdoc cref="SimWorld.MendLink"/>
+    public abstract void MendLink(int one, int other);
+
+    /// <summary>Adds a time to every message between two servers, in both directions. Zero ends it.</summary>
+    public abstract void Delay(int one, int other, Duration oneWay);
+
+    /// <inheritdoc cref="SimWorld.Heal"/>
+    public abstract void Heal();
+
+    /// <summary>Sends an operator's request to a server that is up.</summary>
+    public abstract void Request(int server, ServerRequest request);
+}

@@ -1,0 +1,76 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Scenarios;
+
+/// <summary>RaftSim's own servers in a simulated world, as the stage of a scenario.</summary>
+/// <param name="world">The world.</param>
+/// <param name="scenario">The scenario.</param>
+internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(scenario)
+{
+    /// <summary>The world, for the lines that only RaftSim's servers support.</summary>
+    public SimWorld World => world;
+
+    public override Duration Now => world.Now;
+
+    public override int ServerCount => world.ServerCount;
+
+    public override int? Leader => world.Leader;
+
+    public override Configuration? Votes => Leader is int leader ? world.Status(leader).Configuration : null;
+
+    public override bool AreVotesCommitted =>
+        Leader is int leader && world.Status(leader) is var status && status.ConfigurationIndex <= status.Commit;
+
+    public override AutopilotState? Health => Leader is int leader ? world.Node(leader).AutopilotState : null;
+
+    public override Duration HealthInterval => world.At(0).Options.AutopilotStateInterval;
+
+    public override LogIndex Committed => world.Committed;
+
+    public override ServerId IdOf(int server) => world.Status(server).Self;
+
+    public override ServerAddress AddressOf(int server) => world.AddressOf(server);
+
+    public override bool IsUp(int server) => world.IsUp(server);
+
+    public override bool IsHere(int server) => world.IsHere(server);
+
+    public override void Later(Duration span, Action action) => world.Later(span, action);
+
+    public override void Say(string what) => world.Say(what);
+
+    public override void Crash(int server, SimDiskCrash loss) => world.Crash(server, loss);
+
+    public override void Kill(int server) => world.Kill(server);
+
+    public override void Shutdown(int server) => world.Shutdown(server);
+
+    public override void Restart(int server) => world.Restart(server);
+
+    public override void Upgrade(int server, string version, Duration down) => world.UpgradeInPlace(server, version, down);
+
+    public override void Wipe(int server) => world.Wipe(server);
+
+    public override void Pause(int server, Duration span) => world.Pause(server, span);
+
+    public override void Add(int server) => world.AddServer(server);
+
+    public override void Isolate(int server) => world.Isolate(server);
+
+    public override void Partition(int[] side) => world.Partition(side);
+
+    public override void Block(int from, int to) => world.Block(from, to);
+
+    public override void CutLink(int one, int other) => world.CutLink(one, other);
+
+    public override void MendLink(int one, int other) => world.MendLink(one, other);
+
+    public override void Delay(int one, int other, Duration oneWay) =>
+        throw ScenarioVerb.Failure("delay is not supported for RaftSim's servers");
+
+    public override void Heal() => world.Heal();
+
+    public override void Request(int server, ServerRequest request) => world.Request(server, request);
+}
