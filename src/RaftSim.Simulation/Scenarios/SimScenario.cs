@@ -76,6 +76,10 @@ public sealed record SimScenario
     /// </summary>
     internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
 
+    /// <summary>Whether disks may be lost, damaged or copied. Then even correct servers can break a rule.</summary>
+    private bool MayHarmData => IsSwarm || Faults.Kinds.Count > 0
+        || Steps.Any(static step => step.Text.Split(' ')[0].ToUpperInvariant() is "WIPE" or "ROT" or "COPY-DISK");
+
     /// <summary>The number of servers at the end of the run.</summary>
     internal int ServerCount => IsSwarm
         ? ClusterShape.Of(Seed, Servers, Zones, Faults, (Calm & SwarmTraits.Zones) != SwarmTraits.None).Servers
@@ -130,26 +134,27 @@ public sealed record SimScenario
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null)
+    public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => TellUnless(null, seed, prepare, isChecked: true);
+
+    /// <summary>
+    /// Returns the same story as <see cref="Tell"/>, in a fraction of the time: only the basic rules of Raft are checked, unless
+    /// the scenario can break others.
+    /// </summary>
+    /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
+    /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
+    /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
+    /// <param name="isChecked">Whether all checkers watch in any case.</param>
+    internal RunStory TellUnless(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
     {
         Duration gap = RequestGap ?? Duration.Milliseconds(200);
         SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = gap };
-        SimWorld world = asked.World();
+        SimWorld world = asked.World(adjust: options => options with { IsChecked = isChecked || MayHarmData });
         StoryTeller teller = new(world.Stage!);
         world.Stage!.Teller = teller;
+        world.IsCancelled = isCancelled;
         prepare?.Invoke(world);
         return teller.End(seed, world.Play(Duration));
     }
-
-    /// <summary>
-    /// The same as <see cref="Tell"/>, but throws <see cref="OperationCanceledException"/> as soon as
-    /// <paramref name="isCancelled"/> returns true.
-    /// </summary>
-    internal RunStory TellUnless(Func<bool> isCancelled, ulong seed, Action<SimWorld>? prepare = null) => Tell(seed, world =>
-    {
-        world.IsCancelled = isCancelled;
-        prepare?.Invoke(world);
-    });
 
     /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>
     /// <exception cref="InvalidOperationException">The scenario is about another product than RaftSim.</exception>

@@ -64,6 +64,12 @@ public sealed record SimOptions
     public IReadOnlyList<IChecker> Checkers { get; init; } = [];
 
     /// <summary>
+    /// Whether all checkers watch the world, and its trace hash covers the contents of messages. Without that, the servers do
+    /// exactly the same, in a fraction of the time. Default: yes.
+    /// </summary>
+    internal bool IsChecked { get; init; } = true;
+
+    /// <summary>
     /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a value is out of
     /// range, here or in the options of the network or the disk.
     /// </summary>

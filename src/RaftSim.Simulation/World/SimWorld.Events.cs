@@ -276,7 +276,7 @@ public sealed partial class SimWorld
         }
 
         // The state of autopilot may have changed although that of Raft has not.
-        if (!TryObserve(server) && server.IsObserved)
+        if (!TryObserve(server) && server.IsObserved && Options.IsChecked)
         {
             _health.Look(server.Number, server.Status, server.Log);
         }

@@ -65,7 +65,7 @@ public sealed partial class SimWorld
                 check(server.Number, envelope);
             }
 
-            if (server.Node is { IsStarted: true } node)
+            if (Options.IsChecked && server.Node is { IsStarted: true } node)
             {
                 _contacts.Deliver(server.Number, node, envelope, IsCopy(envelope.FromAddress));
             }
@@ -157,11 +157,23 @@ public sealed partial class SimWorld
         }
     }
 
-    private IChecker[] OwedSteps() =>
+    private IChecker[] AllCheckers(LastObservedIndex shown) =>
     [
+        _registry, new OneVote(IsCopy), _history, _elections, new LogMatching(), new LeaderCompleteness(_history),
+        new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
+        new StateMachineSafety(_history),
+        new ExactlyOnce(), new Checkers.Durability(_history), _linearizability, _settings,
+        _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),
+        new QuorumKept(_contacts, _registry), new ToleranceKept(_settings, _contacts),
+        new VotersReplaced(_settings, _contacts, _registry), new VotesGiven(_settings, _contacts, _registry),
+        new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
+        new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
+        new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = AddressOf },
+        new CallersAnswered(ClockOf, number => At(number).Options.ElectionTimeout, IsApplying),
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         _reconnections = new Reconnections(this),
+        .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];
 
     private Duration TimeoutOf(int server) => _servers[server].Options.ElectionTimeout;
@@ -287,7 +299,7 @@ public sealed partial class SimWorld
             world._answered++;
             world._acknowledged += reply is CommandReply ? 1 : 0;
             world._hash.Add(requestId);
-            world._hash.Add(OutputDigest.Of(reply));
+            world._hash.Add(world.Options.IsChecked ? OutputDigest.Of(reply) : 0);
             if (world.Trace is not null)
             {
                 world.Tell(server, $"answers request {requestId}: {reply}");

@@ -81,21 +81,9 @@ public sealed partial class SimWorld
         _states = new StateWatch(servers, () => Now, _contacts.Look);
         _registry = new ServerRegistry(WhatIs);
         _times = new TimeKeeper(this);
-        _checkers =
-        [
-            _registry, new OneVote(IsCopy), _history, _elections, new LogMatching(), new LeaderCompleteness(_history),
-            new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
-            new StateMachineSafety(_history),
-            new ExactlyOnce(), new Checkers.Durability(_history), _linearizability, _settings,
-            _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),
-            new QuorumKept(_contacts, _registry), new ToleranceKept(_settings, _contacts),
-            new VotersReplaced(_settings, _contacts, _registry), new VotesGiven(_settings, _contacts, _registry),
-            new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
-            new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
-            new ElectionsBegin(ClockOf, number => _servers![number].Options.ElectionTimeout) { AddressOf = AddressOf },
-            new CallersAnswered(ClockOf, number => At(number).Options.ElectionTimeout, IsApplying),
-            .. OwedSteps(), .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
-        ];
+
+        // The world itself reads what these three record.
+        _checkers = Options.IsChecked ? AllCheckers(shown) : [_history, _elections, _times];
         _listeners = new Listeners(_checkers);
         _listenersOfCopies = new Listeners([.. _checkers.Where(SeesCopies)]);
         int founders = servers - Options.Newcomers;
@@ -275,11 +263,11 @@ public sealed partial class SimWorld
     {
         Options = Options.Network,
         EncodesMessages = Options.EncodesMessages,
-        Offered = NoteSent,
+        Offered = Options.IsChecked ? NoteSent : null,
         Rerouted = (from, address) => _hash.Add(OutputDigest.Of(address.ToString(), (ulong)from)),
         Watched = Observe,
         Decided = Affects,
-        Reporting = from => NoteReport(At(from)),
+        Reporting = Options.IsChecked ? from => NoteReport(At(from)) : null,
         Hears = number => At(number).IsUp,
     };
 }

@@ -23,8 +23,8 @@ internal static class WhatIfRuns
             new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
             run =>
             {
-                stories[run] = question.Tell(
-                    first + (ulong)run, world => world.IsCancelled = () => interruption.IsCancellationRequested);
+                stories[run] = question.TellUnless(
+                    () => interruption.IsCancellationRequested, first + (ulong)run, isChecked: count == 1);
                 Interlocked.Increment(ref done);
             }));
         Watch(task, () => Volatile.Read(ref done), count, terminal);
