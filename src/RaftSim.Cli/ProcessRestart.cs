@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Runtime.InteropServices;
 using RaftSim.Cli.Commands;
 
@@ -9,6 +10,18 @@ namespace RaftSim.Cli;
 /// </summary>
 internal static partial class ProcessRestart
 {
+    /// <summary>Returns the environment variables of this start.</summary>
+    public static Dictionary<string, string> Variables()
+    {
+        Dictionary<string, string> environment = new(StringComparer.Ordinal);
+        foreach (DictionaryEntry variable in Environment.GetEnvironmentVariables())
+        {
+            environment[(string)variable.Key] = (string?)variable.Value ?? "";
+        }
+
+        return environment;
+    }
+
     /// <summary>
     /// Starts the program again with the same arguments. Returns only if that is not possible, as on Windows.
     /// </summary>

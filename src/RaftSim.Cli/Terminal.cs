@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Threading.Channels;
 using RaftSim.Cli.Output;
 using Spectre.Console;
@@ -70,12 +69,6 @@ public sealed record Terminal
     /// <param name="interruption">The signals of the process.</param>
     public static Terminal OfProcess(Interruption interruption)
     {
-        Dictionary<string, string> environment = new(StringComparer.Ordinal);
-        foreach (DictionaryEntry variable in System.Environment.GetEnvironmentVariables())
-        {
-            environment[(string)variable.Key] = (string?)variable.Value ?? "";
-        }
-
         if (!Console.IsOutputRedirected)
         {
             Console.SetOut(new HangUpWriter(Console.Out));
@@ -91,7 +84,7 @@ public sealed record Terminal
             Out = Console.IsOutputRedirected ? Plain(Console.OpenStandardOutput()) : Console.Out,
             Error = Console.IsErrorRedirected ? Plain(Console.OpenStandardError()) : Console.Error,
             In = Console.IsInputRedirected ? new StreamReader(Console.OpenStandardInput()) : Console.In,
-            Environment = environment,
+            Environment = ProcessRestart.Variables(),
             Folder = Directory.GetCurrentDirectory(),
             CatchInterruption = interruption.Catch,
             CatchAndReload = interruption.CatchAndReload,
