@@ -108,7 +108,7 @@ internal static class WhatIfCommand
         if (parsed.GetValue(_from) is { } address)
         {
             using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
-            cluster = WhatIfCluster.Parse(await WhatIfCluster.ReadAsync(client, cancellation), client.Address);
+            cluster = (await WhatIfCluster.ReadAsync(client, cancellation)).Cluster;
         }
 
         SimScenario scenario = question.Read(cluster);

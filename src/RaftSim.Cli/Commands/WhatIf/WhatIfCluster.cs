@@ -5,22 +5,26 @@ using System.Text.Json.Nodes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Commands;
+namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>A running cluster, of this program or of Nomad, as the lines of a scenario. It is only read.</summary>
-internal static class WhatIfCluster
+/// <summary>A running cluster, of this program or of Nomad, as the cluster of a question. It is only read.</summary>
+/// <param name="Cluster">The servers and their settings.</param>
+/// <param name="Found">What the cluster reported, in sentences.</param>
+/// <param name="Assumed">What it did not report, and what the simulator cannot model, in sentences.</param>
+internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> Found, IReadOnlyList<string> Assumed)
 {
     private const string Failure = "Error reading the cluster: ";
 
     /// <summary>Asks any server for all servers, their votes, zones and versions, and the settings.</summary>
-    public static async Task<string> ReadAsync(OperatorClient client, CancellationToken cancellation)
+    public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
     {
         JsonNode raft = await AskAsync("/v1/operator/raft/configuration");
         JsonNode members = await AskAsync("/v1/agent/members");
         JsonNode settings = await AskAsync("/v1/operator/autopilot/configuration");
         try
         {
-            return Describe(raft, members, settings);
+            SimScenario cluster = Parse(Describe(raft, members, settings), client.Address);
+            return new(cluster, [$"The cluster has {cluster.Servers} servers."], ["The servers have RaftSim's default timing."]);
         }
         catch (Exception e) when (e is InvalidOperationException or JsonException or FormatException)
         {
@@ -30,8 +34,7 @@ internal static class WhatIfCluster
         Task<JsonNode> AskAsync(string path) => client.AskJsonAsync(HttpMethod.Get, path, null, Failure, cancellation);
     }
 
-    /// <summary>Reads the lines as the cluster of a question.</summary>
-    public static SimScenario Parse(string lines, string address) =>
+    private static SimScenario Parse(string lines, string address) =>
         SimScenario.TryRead(lines, null, out SimScenario cluster, out ScenarioMistake? mistake)
             ? cluster
             : throw new UsageException($"{address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
