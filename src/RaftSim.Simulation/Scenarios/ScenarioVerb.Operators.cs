@@ -7,6 +7,7 @@ namespace RaftSim.Simulation.Scenarios;
 internal sealed partial class ScenarioVerb
 {
     private static readonly Duration _restartTime = Duration.Seconds(1);
+    private static readonly Duration _removalPatience = Duration.Seconds(10);
 
     private static void Isolate(Stage stage, int[] servers)
     {
@@ -37,6 +38,32 @@ internal sealed partial class ScenarioVerb
     {
         stage.Tell("the operator removes {who}", gone);
         Ask(stage, asked, new RemoveServerRequest(null, stage.AddressOf(gone).Value));
+    }
+
+    // The configuration changes by one server at a time. The operator gives up if the leader refuses or is gone.
+    private static void RemoveDead(Stage stage)
+    {
+        Queue<int> dead = new(Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsHere(server) && !stage.IsUp(server)
+            && (stage.Votes ?? throw Failure("there is no leader")).Contains(stage.IdOf(server))));
+        if (dead.Count == 0)
+        {
+            return;
+        }
+
+        Duration end = stage.Now + _removalPatience;
+        int? asked = null;
+        stage.Tell("the operator removes {who}", [.. dead]);
+        stage.Script.Watch(() =>
+        {
+            bool isReady = stage.AreVotesCommitted && (asked is not int last || stage.Votes?.Contains(stage.IdOf(last)) == false);
+            if (stage.Leader is int leader && isReady)
+            {
+                asked = dead.Dequeue();
+                stage.Request(leader, new RemoveServerRequest(null, stage.AddressOf(asked.Value).Value));
+            }
+
+            return dead.Count > 0 && stage.Now < end;
+        });
     }
 
     private Problem? FlapLink(string one, string other, string every, string time) =>

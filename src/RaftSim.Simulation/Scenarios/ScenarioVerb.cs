@@ -28,7 +28,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
         "flap-link ONE OTHER EVERY TIME", "reset-link ONE OTHER", "readdress WHO...", "swap-addresses ONE OTHER",
         "update-peers WHO", "copy-disk WHO [in-place]", "end-copies", "transfer WHO TO", "remove WHO GONE",
         "propose WHO TEXT", "autopilot [WHO] SETTING=VALUE...", "add N [version V] [zone ZONE]",
-        "upgrade WHO... VERSION [TIME]", "delay WHO... [| WHO...] TIME", "expect CONDITION [within TIME]",
+        "upgrade WHO... VERSION [TIME]", "delay WHO... [| WHO...] TIME", "remove-dead", "expect CONDITION [within TIME]",
     ];
 
     private static readonly string[] _own =
@@ -53,7 +53,8 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
     /// <summary>The violated rule; null if the line is valid.</summary>
     public Problem? TryRead() => words switch
     {
-        ["crash", _, _, ..] when !who.Names(words[^1]) && words[^2] is not "any" => Crash(words[^1]),
+        ["crash", _, _, ..] when !who.Names(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
+            Crash(words[^1]),
         ["crash", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Crash(server, SimDiskCrash.Any)),
         ["kill", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Kill(server)),
         ["stop", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Shutdown(server)),
@@ -70,6 +71,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
         ["delay", _, _, ..] => Delay(),
         ["transfer", string asked, string to] => Both(asked, to, Transfer),
         ["remove", string asked, string gone] => Both(asked, gone, Remove),
+        ["remove-dead"] => Always(RemoveDead),
         ["propose", string name, string text] => To(name, (stage, server) =>
             Ask(stage, server, new ProposeRequest(Encoding.UTF8.GetBytes(text.Trim('"'))))),
         ["propose", _, _, _, ..] => new("a text with spaces must be in quotation marks: propose WHO \"some words\"", words[0]),

@@ -17,6 +17,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
     private const string Any = "any";
     private const string AnyZone = "any-zone";
     private const string All = "all";
+    private const string Voters = "voters";
 
     private static readonly string[] _reserved = [Leader, Follower, New, Any, AnyZone, All];
 
@@ -65,7 +66,8 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
     }
 
     /// <summary>
-    /// Finds several servers by the names of servers and zones, and by <c>any N</c>, chosen by the seed among those up.
+    /// Finds several servers by the names of servers and zones, and by <c>any N</c> or <c>any N voters</c>, which the seed
+    /// chooses among those that are up.
     /// </summary>
     public Problem? TryFindAll(ReadOnlySpan<string> words, out Func<Stage, int[]> find)
     {
@@ -83,7 +85,9 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
                     return new($"the number after 'any' must be from 1 to {_count}", words[i]);
                 }
 
-                parts.Add(stage => stage.Script.AnyUp(number, _ => true));
+                bool areVoters = words[(i + 1)..] is [Voters, ..] && !Names(Voters);
+                i += areVoters ? 1 : 0;
+                parts.Add(stage => stage.Script.AnyUp(number, server => !areVoters || HasVote(stage, server)));
             }
             else if (word is AnyZone && !Zones.Any())
             {
@@ -119,6 +123,9 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
 
     /// <summary>Returns whether a word refers to servers.</summary>
     public bool Names(string word) => TryFindAll([word], out _) is null;
+
+    private static bool HasVote(Stage stage, int server) =>
+        (stage.Votes ?? throw ScenarioVerb.Failure("there is no leader")).IsVoter(stage.IdOf(server));
 
     private string? ZoneOf(string word) =>
         Zones.FirstOrDefault(zone => string.Equals(zone, word, StringComparison.OrdinalIgnoreCase));
