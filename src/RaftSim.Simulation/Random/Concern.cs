@@ -20,4 +20,5 @@ internal enum Concern : byte
     Join = 13,
     Scenario = 14,
     Refusal = 15,
+    Nomad = 16,
 }

@@ -147,19 +147,22 @@ internal sealed record ScenarioCluster
 
     private bool IsNamed(string setting) => Named.Contains(setting, StringComparer.Ordinal);
 
-    private ServerOptions Configure(int server, int founders, ServerOptions options)
+    private ServerOptions Configure(int server, int founders, ServerOptions options) => Timing.ApplyTo(options) with
+    {
+        Version = At(server).Version is { Length: > 0 } version ? version : options.Version,
+        Meta = TagsOf(server, founders) is { Count: > 0 } tags ? tags : options.Meta,
+        InitialAutopilot = Config,
+    };
+
+    /// <summary>Returns the tags by which autopilot knows a server's zone, upgrade version and kind.</summary>
+    public IReadOnlyDictionary<string, string> TagsOf(int server, int founders)
     {
         ScenarioServer one = At(server);
         SortedDictionary<string, string> tags = new(StringComparer.Ordinal);
         AddTag(ServerTraits.ZoneTag, ZoneOf(server, founders));
         AddTag(ServerTraits.VersionTag, one.UpgradeVersion);
         AddTag(ServerTraits.NonVoterTag, one.IsReplica ? "1" : "");
-        return Timing.ApplyTo(options) with
-        {
-            Version = one.Version.Length > 0 ? one.Version : options.Version,
-            Meta = tags.Count > 0 ? new ReadOnlyDictionary<string, string>(tags) : options.Meta,
-            InitialAutopilot = Config,
-        };
+        return new ReadOnlyDictionary<string, string>(tags);
 
         void AddTag(string name, string value)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Simulation.Nomad;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 using RaftSim.Simulation.Timing;
@@ -148,6 +149,13 @@ public sealed record SimScenario
     {
         Duration gap = RequestGap ?? Duration.Milliseconds(200);
         SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = gap };
+        if (Cluster.Product != Product.RaftSim)
+        {
+            NomadStage model = new(asked, isCancelled);
+            model.Teller = new(model);
+            return model.Teller.End(seed, model.Play());
+        }
+
         SimWorld world = asked.World(adjust: options => options with { IsChecked = isChecked || MayHarmData });
         StoryTeller teller = new(world.Stage!);
         world.Stage!.Teller = teller;

@@ -1,0 +1,38 @@
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>One life of a server's process, from its start to its end. It owns the timers of that life.</summary>
+/// <param name="number">The number of the server.</param>
+/// <param name="agenda">The time.</param>
+internal sealed class AgentProcess(int number, Agenda agenda)
+{
+    // Tickers that are due at the same moment run in either order.
+    private static readonly Duration _jitter = Duration.Milliseconds(1);
+
+    /// <summary>The number of the server.</summary>
+    public int Number => number;
+
+    /// <summary>The time.</summary>
+    public Agenda Agenda => agenda;
+
+    /// <summary>False after the process has ended.</summary>
+    public bool IsRunning { get; set; } = true;
+
+    /// <summary>The end of the latest pause.</summary>
+    public Duration PausedUntil { get; set; }
+
+    /// <summary>Whether the process is paused now.</summary>
+    public bool IsPaused => agenda.Now < PausedUntil;
+
+    /// <summary>Schedules an action of this process.</summary>
+    public void After(Duration span, Action action) => agenda.After(span, action, this);
+
+    /// <summary>Calls a function at a time and then in every interval, until it returns false. Missed ticks are dropped.</summary>
+    public void Tick(Duration first, Duration interval, Func<bool> tick) =>
+        After(first - agenda.Now + agenda.Below(_jitter), () =>
+        {
+            if (tick())
+            {
+                Tick(first + (interval * (1 + ((agenda.Now - first).Nanos / interval.Nanos))), interval, tick);
+            }
+        });
+}

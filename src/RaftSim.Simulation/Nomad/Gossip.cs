@@ -1,0 +1,164 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// How a Nomad server spreads what it knows of the others: rumours twice a second, a whole list once a minute, and attempts to
+/// reach failed servers. Source: the behaviour of memberlist and Serf, with the settings for wide-area networks.
+/// </summary>
+internal sealed class Gossip
+{
+    private const int Listeners = 4;
+    private const int RepeatsPerDigit = 4;
+
+    private static readonly Duration _spreadInterval = Duration.Milliseconds(500);
+    private static readonly Duration _exchangeInterval = Duration.Seconds(60);
+    private static readonly Duration _reconnectInterval = Duration.Seconds(30);
+    private static readonly Duration _probeInterval = Duration.Seconds(5);
+
+    private readonly AgentProcess _process;
+    private readonly Wires _wires;
+    private readonly int _servers;
+    private readonly List<Broadcast> _broadcasts = [];
+
+    /// <summary>Creates the gossip of a server that knows only itself.</summary>
+    /// <param name="process">The server's process.</param>
+    /// <param name="wires">The network.</param>
+    /// <param name="servers">The number of servers.</param>
+    /// <param name="tags">The server's id, version and zone.</param>
+    /// <param name="changed">Called when a server has joined, changed its tags, failed or left.</param>
+    public Gossip(AgentProcess process, Wires wires, int servers, AutopilotServer tags, Action<int> changed)
+    {
+        (_process, _wires, _servers) = (process, wires, servers);
+        Members = new(process, servers, tags, Spread, changed);
+    }
+
+    /// <summary>What the server believes.</summary>
+    public MemberList Members { get; }
+
+    private Agenda Agenda => _process.Agenda;
+
+    /// <summary>Starts a server that has run for long and knows these servers.</summary>
+    public void Resume(IEnumerable<Rumour> known)
+    {
+        foreach (Rumour rumour in known)
+        {
+            Members.Assume(rumour);
+        }
+
+        Begin(Agenda.Below, isMidway: true);
+    }
+
+    /// <summary>Starts a new process, which contacts all servers until one answers, as with <c>retry_join</c>.</summary>
+    public void Join()
+    {
+        Spread(Members.Of(_process.Number)!);
+        Begin(interval => interval + Agenda.Below(interval), isMidway: false);
+        _process.Tick(Agenda.Now, _reconnectInterval, () =>
+        {
+            bool isAlone = Members.All.Count() == 1;
+            foreach (int other in Enumerable.Range(0, isAlone ? _servers : 0).Where(other => other != _process.Number))
+            {
+                Exchange(other);
+            }
+
+            return isAlone;
+        });
+    }
+
+    /// <summary>Announces that the server will leave, then that it has left, and calls an action when that is sent.</summary>
+    public void Leave(Action sent)
+    {
+        Announce(() => Spread(Members.Of(_process.Number)!),
+            () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
+
+        void Announce(Action spread, Action then)
+        {
+            spread();
+            _broadcasts[^1].Sent = then;
+        }
+    }
+
+    private void Begin(Func<Duration, Duration> firstOf, bool isMidway)
+    {
+        new Prober(_process, Members, _wires).Begin(Agenda.Now + firstOf(_probeInterval), isMidway);
+        Every(_spreadInterval, Pass);
+        Every(_exchangeInterval, () => Array.ForEach(Agenda.Pick(Members.Others(GossipStatus.Alive), 1), Exchange));
+        Every(_reconnectInterval, Reconnect);
+
+        void Every(Duration interval, Action action) => _process.Tick(Agenda.Now + firstOf(interval), interval, () =>
+        {
+            action();
+            return true;
+        });
+    }
+
+    private void Spread(Rumour rumour)
+    {
+        _broadcasts.RemoveAll(old => old.Rumour.About == rumour.About && old.Sent is null);
+        _broadcasts.Add(new(rumour));
+    }
+
+    private void Pass()
+    {
+        if (_broadcasts.Count == 0)
+        {
+            return;
+        }
+
+        int repeats = RepeatsPerDigit * Members.Recent.Count().ToString(CultureInfo.InvariantCulture).Length;
+        int[] listeners = Agenda.Pick(Members.Others(GossipStatus.Failed), Listeners);
+        foreach (Broadcast broadcast in _broadcasts.ToArray())
+        {
+            foreach (int listener in listeners.Take(repeats - broadcast.Repeats))
+            {
+                broadcast.Repeats++;
+                _wires.Send(_process.Number, listener, agent => agent.Gossip.Members.Hear(broadcast.Rumour));
+            }
+
+            if (broadcast.Repeats >= repeats)
+            {
+                _broadcasts.Remove(broadcast);
+                broadcast.Sent?.Invoke();
+            }
+        }
+    }
+
+    // The chance keeps the attempts of all servers together at about one for each failed server.
+    private void Reconnect()
+    {
+        int[] failed = [.. Members.All.Where(static one => one.Status == GossipStatus.Failed).Select(static one => one.About)];
+        int alive = Members.All.Count(static one => one.Status <= GossipStatus.Suspect);
+        if (Agenda.Below(Math.Max(1, alive)) < failed.Length)
+        {
+            Exchange(failed[Agenda.Below(failed.Length)]);
+        }
+    }
+
+    private void Exchange(int other)
+    {
+        Rumour[] ours = [.. Members.Recent];
+        _wires.Call(_process, other, agent =>
+        {
+            Rumour[] theirs = [.. agent.Gossip.Members.Recent];
+            agent.Gossip.Merge(ours);
+            return () => Merge(theirs);
+        });
+    }
+
+    // Another server's verdict is only a reason for suspicion.
+    private void Merge(Rumour[] list) => Array.ForEach(list, rumour => Members.Hear(
+        rumour.Status is GossipStatus.Suspect or GossipStatus.Failed
+            ? rumour with { Status = GossipStatus.Suspect, From = _process.Number }
+            : rumour));
+
+    private sealed class Broadcast(Rumour rumour)
+    {
+        public Rumour Rumour => rumour;
+
+        public int Repeats { get; set; }
+
+        public Action? Sent { get; set; }
+    }
+}

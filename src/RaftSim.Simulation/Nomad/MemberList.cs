@@ -1,0 +1,148 @@
+using RaftSim.Autopilot;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// What one Nomad server believes about all servers, and how rumours change that. Source: Das et al., "SWIM", 2002, and the
+/// behaviour of memberlist and Serf.
+/// </summary>
+internal sealed class MemberList
+{
+    private const int DoubtMax = 7;
+
+    private static readonly Duration _rememberDead = Duration.Seconds(60);
+
+    private readonly AgentProcess _process;
+    private readonly Action<Rumour> _spread;
+    private readonly Action<int> _changed;
+    private readonly Member?[] _members;
+
+    /// <summary>Creates the list of a server that knows only itself.</summary>
+    /// <param name="process">The server's process.</param>
+    /// <param name="servers">The number of servers.</param>
+    /// <param name="tags">Its id, version and zone.</param>
+    /// <param name="spread">Passes on a rumour that was new.</param>
+    /// <param name="changed">Called when a server has joined, changed its tags, failed or left.</param>
+    public MemberList(AgentProcess process, int servers, AutopilotServer tags, Action<Rumour> spread, Action<int> changed)
+    {
+        (_process, _spread, _changed) = (process, spread, changed);
+        _members = new Member?[servers];
+        Assume(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
+    }
+
+    /// <summary>How much this server doubts its own network, from 0 to 7. Its probes take that many intervals longer.</summary>
+    public int Doubt { get; set => field = Math.Clamp(value, 0, DoubtMax); }
+
+    /// <summary>All servers that it has heard of, including itself.</summary>
+    public IEnumerable<Rumour> All => _members.OfType<Member>().Select(static member => member.Latest);
+
+    /// <summary>The same without those that have been dead for long, and that gossip has forgotten.</summary>
+    public IEnumerable<Rumour> Recent =>
+        _members.OfType<Member>().Where(static member => !member.IsForgotten).Select(static member => member.Latest);
+
+    /// <summary>Returns what this server believes about one; null if it has not heard of it.</summary>
+    public Rumour? Of(int server) => _members[server]?.Latest;
+
+    /// <summary>Returns the other recent servers whose status is at most the given one.</summary>
+    public IEnumerable<int> Others(GossipStatus most) =>
+        Recent.Where(one => one.Status <= most && one.About != _process.Number).Select(static one => one.About);
+
+    /// <summary>Takes a rumour as long known, without passing it on.</summary>
+    public void Assume(Rumour rumour) =>
+        _members[rumour.About] = new(rumour, _process.Agenda.Now) { IsForgotten = rumour.Status >= GossipStatus.Failed };
+
+    /// <summary>Forgets servers that have been dead for a minute. They stay in the list that autopilot reads.</summary>
+    public void ForgetDead()
+    {
+        foreach (Member member in _members.OfType<Member>())
+        {
+            member.IsForgotten = member.Latest.Status >= GossipStatus.Failed && (member.IsForgotten
+                || _process.Agenda.Now - member.Since > _rememberDead);
+        }
+    }
+
+    /// <summary>Makes a statement of this server about one that it knows.</summary>
+    public void Declare(int server, GossipStatus status)
+    {
+        if (Of(server) is { } known)
+        {
+            Hear(known with { Status = status, From = _process.Number }, isOwn: true);
+        }
+    }
+
+    /// <summary>Handles a rumour from another server.</summary>
+    public void Hear(Rumour rumour) => Hear(rumour, isOwn: false);
+
+    private void Hear(Rumour rumour, bool isOwn)
+    {
+        Member? known = _members[rumour.About];
+        if (rumour.About == _process.Number && !isOwn)
+        {
+            Refute(known!.Latest, rumour);
+        }
+        else if (IsNews(known, rumour))
+        {
+            Believe(known, rumour);
+        }
+        else if (rumour.Status == GossipStatus.Suspect && rumour.Incarnation >= known?.Latest.Incarnation
+            && known.Suspicion?.Confirm(rumour.From) == true)
+        {
+            _spread(rumour);
+            Await(known);
+        }
+    }
+
+    // Only the server itself can come back from the dead, with a higher incarnation, unless it was forgotten.
+    private static bool IsNews(Member? known, Rumour rumour) => rumour.Status == GossipStatus.Alive
+        ? known is null or { IsForgotten: true } || rumour.Incarnation > known.Latest.Incarnation
+        : known is not null && rumour.Incarnation >= known.Latest.Incarnation && rumour.Status > known.Latest.Status;
+
+    private void Believe(Member? known, Rumour rumour)
+    {
+        Member member = _members[rumour.About] = new(rumour, _process.Agenda.Now)
+        {
+            IsForgotten = known is { IsForgotten: true } && rumour.Status != GossipStatus.Alive,
+        };
+        _spread(rumour);
+        if (rumour.Status == GossipStatus.Suspect)
+        {
+            member.Suspicion = new(rumour.From, _process.Agenda.Now, Recent.Count());
+            Await(member);
+        }
+        else if (rumour.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect
+            || known.Latest.Tags != rumour.Tags)
+        {
+            _changed(rumour.About);
+        }
+    }
+
+    private void Await(Member suspect) => _process.After(suspect.Suspicion!.End - _process.Agenda.Now, () =>
+    {
+        if (_members[suspect.Latest.About] == suspect)
+        {
+            Declare(suspect.Latest.About, GossipStatus.Failed);
+        }
+    });
+
+    private void Refute(Rumour own, Rumour rumour)
+    {
+        bool isWrong = rumour.Status != GossipStatus.Alive || rumour.Incarnation > own.Incarnation || rumour.Tags != own.Tags;
+        if (own.Status == GossipStatus.Alive && rumour.Incarnation >= own.Incarnation && isWrong)
+        {
+            Doubt++;
+            Assume(own with { Incarnation = rumour.Incarnation + 1 });
+            _spread(Of(own.About)!);
+        }
+    }
+
+    private sealed class Member(Rumour latest, Duration since)
+    {
+        public Rumour Latest => latest;
+
+        public Duration Since => since;
+
+        public Suspicion? Suspicion { get; set; }
+
+        public bool IsForgotten { get; set; }
+    }
+}

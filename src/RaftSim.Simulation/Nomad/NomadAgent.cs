@@ -1,0 +1,180 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// One running Nomad server. It connects gossip with Raft: a leader admits every server that gossip lists as alive, and removes
+/// every one that has left. Source: the behaviour of Nomad 1.11.
+/// </summary>
+internal sealed class NomadAgent
+{
+    private const int RoundsPerReconcile = 6;
+
+    private static readonly Duration _reconcileInterval = Duration.Seconds(60);
+    private static readonly Duration _leaveDelay = Duration.Seconds(1);
+    private static readonly Duration _leaveTimeout = Duration.Seconds(5);
+
+    private readonly NomadDisk _disk;
+    private readonly NomadSite _site;
+    private NomadPast? _past;
+    private NomadAutopilot? _autopilot;
+    private bool _isLeaving;
+
+    /// <summary>Creates a server, which does nothing before <see cref="Start"/> or <see cref="Resume"/>.</summary>
+    public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadSite site)
+    {
+        (Process, _disk, _site) = (process, disk, site);
+        Elections = new(process, disk, site.Wires, site.Timeouts, ChangeRole);
+        Gossip = new(process, site.Wires, site.Servers, tags, Reconcile);
+    }
+
+    /// <summary>The process.</summary>
+    public AgentProcess Process { get; }
+
+    /// <summary>The server's role in Raft.</summary>
+    public NomadElections Elections { get; }
+
+    /// <summary>Its gossip.</summary>
+    public Gossip Gossip { get; }
+
+    /// <summary>Its term as a leader; null if it does not lead.</summary>
+    public NomadReign? Reign { get; private set; }
+
+    /// <summary>Whether it leads and serves requests. That begins a little after the election.</summary>
+    public bool IsReady { get; private set; }
+
+    /// <summary>The health that it reports as a leader.</summary>
+    public AutopilotState? Health => _autopilot?.State;
+
+    /// <summary>Starts a new process.</summary>
+    public void Start()
+    {
+        Elections.Follow(_disk.Term);
+        Gossip.Join();
+    }
+
+    /// <summary>Starts as a server that has run for long.</summary>
+    public void Resume(NomadPast past)
+    {
+        Elections.Follow(_disk.Term);
+        Gossip.Resume(past.Members);
+        if (past.Leader == Process.Number)
+        {
+            _past = past;
+            Elections.Lead();
+        }
+    }
+
+    /// <summary>
+    /// Handles SIGTERM, and calls an action when the process may end. That is at once, unless <c>leave_on_terminate</c> is set.
+    /// In neither case does a leader transfer leadership, so the others must notice its silence.
+    /// </summary>
+    public void Terminate(Action ended)
+    {
+        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !_isLeaving;
+        if (!leaves && !Process.IsPaused)
+        {
+            ended();
+            return;
+        }
+
+        _isLeaving = true;
+        Process.After(Duration.Zero, !leaves ? ended : () =>
+        {
+            Process.After(_leaveTimeout, ended);
+            Reign?.Remove(server => server.Id == _disk.Id);
+            Gossip.Leave(() => Process.After(_leaveDelay, ended));
+        });
+    }
+
+    /// <summary>Serves an operator's request as the leader.</summary>
+    public void Serve(ServerRequest request)
+    {
+        switch (request)
+        {
+            case RemoveServerRequest remove:
+                // Gossip is not involved. If it still lists the server as alive, the leader admits it again within a minute.
+                Reign!.Remove(server => server.Address == new ServerAddress(remove.Address!));
+                break;
+            case TransferLeadershipRequest transfer:
+                Reign!.Transfer(new(transfer.Address!));
+                break;
+            default:
+                Reign!.Write((request as SetAutopilotConfigRequest)?.Config);
+                break;
+        }
+    }
+
+    private void ChangeRole()
+    {
+        Reign?.End();
+        (Reign, _autopilot, IsReady) = (null, null, false);
+        if (!Elections.Leads)
+        {
+            return;
+        }
+
+        _site.Commits.Elected(_disk.Tip);
+        Reign = new(Process, _disk, _site.Wires, _site.Timeouts, Elections, Committed);
+        Reign.Begin();
+    }
+
+    private void Committed()
+    {
+        NomadReign reign = Reign!;
+        if (IsReady)
+        {
+            _site.Commits.Note(_disk.Term, reign.Commit);
+        }
+        else if (_autopilot is null)
+        {
+            _autopilot = new(Process, reign, Gossip.Members, _site);
+            if (_past is { } past && _disk.Term == past.Term)
+            {
+                _autopilot.Resume(past);
+                Establish(reign, past.NextRound + (NomadAutopilot.RoundInterval * Process.Agenda.Below(RoundsPerReconcile)));
+            }
+            else
+            {
+                _autopilot.Start(() => Establish(reign, Process.Agenda.Now + _reconcileInterval));
+            }
+        }
+    }
+
+    private void Establish(NomadReign reign, Duration nextReconcile)
+    {
+        IsReady = true;
+        _site.Commits.Note(_disk.Term, reign.Commit);
+        ReconcileAll();
+        Process.Tick(nextReconcile, _reconcileInterval, () => !reign.IsOver && ReconcileAll());
+    }
+
+    private bool ReconcileAll()
+    {
+        foreach (Rumour member in Gossip.Members.All)
+        {
+            Reconcile(member.About);
+        }
+
+        return true;
+    }
+
+    private void Reconcile(int server)
+    {
+        Rumour member = Gossip.Members.Of(server)!;
+        if (!IsReady || server == Process.Number)
+        {
+            return;
+        }
+
+        if (member.Status == GossipStatus.Left)
+        {
+            Reign!.Remove(one => one.Address == member.Tags.Address);
+        }
+        else if (member.Status != GossipStatus.Failed)
+        {
+            Reign!.Admit(member.Tags.Id, member.Tags.Address);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// The last entry of a log, with the state that the log has built up. It represents the whole log, so a follower catches up
+/// with a single message.
+/// </summary>
+/// <param name="Term">The term of the entry.</param>
+/// <param name="Index">Its index.</param>
+/// <param name="Votes">The latest configuration.</param>
+/// <param name="VotesIndex">The index of that configuration.</param>
+/// <param name="Settings">The settings of autopilot.</param>
+internal sealed record LogTip(Term Term, LogIndex Index, Configuration Votes, LogIndex VotesIndex, AutopilotConfig Settings)
+{
+    /// <summary>The log of a new server.</summary>
+    public static LogTip Empty { get; } = new(default, default, Configuration.Empty, default, AutopilotConfig.Default);
+
+    /// <summary>Returns whether this log is more up to date than another. Raft dissertation, section 3.6.1.</summary>
+    public bool IsAheadOf(LogTip other) => Term > other.Term || (Term == other.Term && Index > other.Index);
+}
+
+/// <summary>What a server of the model keeps across restarts.</summary>
+/// <param name="id">The id of the server. An empty disk gets a new one.</param>
+internal sealed class NomadDisk(ServerId id)
+{
+    /// <summary>The id of the server.</summary>
+    public ServerId Id => id;
+
+    /// <summary>The current term.</summary>
+    public Term Term { get; set; }
+
+    /// <summary>The latest vote.</summary>
+    public (Term Term, int For) Vote { get; set; }
+
+    /// <summary>The log.</summary>
+    public LogTip Tip { get; set; } = LogTip.Empty;
+}

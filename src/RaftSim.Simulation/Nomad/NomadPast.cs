@@ -1,0 +1,99 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>The state of a Nomad cluster that has run for long, as the lines of a question describe it.</summary>
+internal sealed class NomadPast
+{
+    // An upgrade takes three rounds: promote, demote, transfer, and one more for the old leader's vote.
+    private const int RoundsMax = 8;
+
+    private readonly NomadSite _site;
+
+    /// <summary>Works out the state.</summary>
+    /// <param name="site">The cluster.</param>
+    /// <param name="agenda">The time, which is 0.</param>
+    /// <param name="founders">The tags of the servers that exist from the start.</param>
+    /// <param name="describedAt">Until this time autopilot changes nothing.</param>
+    public NomadPast(NomadSite site, Agenda agenda, AutopilotServer[] founders, Duration describedAt)
+    {
+        _site = site;
+        ScenarioCluster cluster = site.Cluster;
+        ScenarioServer[] described = [.. Enumerable.Range(0, founders.Length).Select(cluster.At)];
+        Members =
+        [
+            .. founders.Select((tags, server) =>
+                new Rumour(server, described[server].IsDown ? GossipStatus.Failed : GossipStatus.Alive, 1, tags, server)),
+        ];
+        NextRound = describedAt + agenda.Below(NomadAutopilot.RoundInterval);
+        LeadsSince = new(-(cluster.Config.ServerStabilizationTime + NomadAutopilot.RoundInterval).Nanos);
+        foreach ((int server, AutopilotServer tags) in founders.Index())
+        {
+            FirstSeen[tags.Id] = described[server].Waiting is { } healthy ? new((describedAt - healthy).Nanos) : LeadsSince;
+        }
+
+        Configuration votes = new([.. founders.Select((tags, server) => new ConfiguredServer(
+            tags.Id, tags.Address, default, described[server].Waiting is null ? Suffrage.Voter : Suffrage.NonVoter, default))]);
+        Tip = new(new Term(1), new LogIndex(1), votes, new LogIndex(1), cluster.Config);
+        IEnumerable<int> candidates = Enumerable.Range(0, founders.Length)
+            .Where(server => described[server] is { IsDown: false, Waiting: null });
+        Leader = cluster.Leader ?? agenda.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
+
+        // Lines that say who has no vote leave nothing to the policy.
+        bool isOpen = Array.TrueForAll(described, static one => one.Waiting is null);
+        for (int round = 0; isOpen && round < RoundsMax && Leader is not null; round++)
+        {
+            ApplyPolicy(Leader.Value);
+        }
+    }
+
+    /// <summary>What gossip knows.</summary>
+    public IReadOnlyList<Rumour> Members { get; }
+
+    /// <summary>The log of every server.</summary>
+    public LogTip Tip { get; private set; }
+
+    /// <summary>The term of the leader.</summary>
+    public Term Term => Tip.Term.Next;
+
+    /// <summary>The leader; null if no voter is up.</summary>
+    public int? Leader { get; private set; }
+
+    /// <summary>When the leader's autopilot began.</summary>
+    public WallTime LeadsSince { get; }
+
+    /// <summary>When it first saw each server.</summary>
+    public SortedDictionary<ServerId, WallTime> FirstSeen { get; } = [];
+
+    /// <summary>When it next promotes and removes servers.</summary>
+    public Duration NextRound { get; }
+
+    // One round of autopilot in which every server that is up is healthy and stable. Dead servers stay.
+    private void ApplyPolicy(int leader)
+    {
+        ServerStats stats = new(default, Tip.Term, Tip.Index);
+        AutopilotInputs inputs = _site.InputsOf(leader, Tip, Members, LeadsSince, LeadsSince) with
+        {
+            FetchedStats = [.. Members.Select(one => KeyValuePair.Create(one.Tags.Id, stats))],
+        };
+        AutopilotState? state = AutopilotEngine.ComputeState(inputs, null, _site.Promoter).State;
+        ConfiguredServer[] servers = [.. Tip.Votes.Servers];
+        foreach (AutopilotAction action in AutopilotEngine.Reconcile(inputs with { Now = default }, state, _site.Promoter).Actions)
+        {
+            int server = Tip.Votes.IndexOf(action.Server);
+            if (action.Kind == AutopilotActionKind.TransferLeadership)
+            {
+                Leader = _site.Cluster.Leader ?? server;
+            }
+            else
+            {
+                Suffrage suffrage = action.Kind == AutopilotActionKind.Promote ? Suffrage.Voter : Suffrage.NonVoter;
+                servers[server] = servers[server] with { Suffrage = suffrage };
+            }
+        }
+
+        Tip = Tip with { Votes = new(servers) };
+    }
+}

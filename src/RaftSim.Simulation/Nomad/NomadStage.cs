@@ -1,0 +1,301 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// A model of a Nomad cluster, as the stage of a question. It has Nomad's elections, gossip and autopilot, but no disks, no
+/// bytes and no checkers. docs/WHAT_IF.md lists its rules and compares it with recordings.
+/// </summary>
+internal sealed class NomadStage : Stage
+{
+    private const string DefaultVersion = "0.1.0";
+
+    // Long enough for the first check of health.
+    private static readonly Duration _warmUp = Duration.Seconds(4);
+    private static readonly Duration _holdTimeout = Duration.Seconds(5);
+
+    private readonly Agenda _agenda;
+    private readonly NomadSite _site;
+    private readonly NomadDisk?[] _disks;
+    private readonly string[] _versions;
+    private readonly IReadOnlyDictionary<string, string>[] _meta;
+    private readonly Func<bool>? _isCancelled;
+    private int _wipes;
+
+    /// <summary>Creates the cluster of a scenario.</summary>
+    /// <param name="scenario">The scenario.</param>
+    /// <param name="isCancelled">Ends the run with <see cref="OperationCanceledException"/> if it returns true.</param>
+    public NomadStage(SimScenario scenario, Func<bool>? isCancelled) : base(scenario)
+    {
+        int servers = scenario.ServerCount;
+        _isCancelled = isCancelled;
+        _agenda = new(scenario.Seed);
+        CommitRecord commits = new(() => { });
+        _site = new(new Wires(servers), servers, scenario.Cluster, commits, raised => Teller?.Raised(raised));
+        _versions = [.. Enumerable.Range(0, servers).Select(server => scenario.Cluster.At(server).Version)];
+        _meta = [.. Enumerable.Range(0, servers).Select(server => scenario.Cluster.TagsOf(server, Founders))];
+        _disks = [.. Enumerable.Range(0, servers).Select(server => server < Founders ? NewDisk(server) : null)];
+        NomadPast past = new(_site, _agenda, [.. Enumerable.Range(0, Founders).Select(TagsOf)], _warmUp + scenario.DescribedAt);
+        foreach (NomadDisk disk in _disks.OfType<NomadDisk>())
+        {
+            (disk.Term, disk.Tip) = (past.Term, past.Tip);
+        }
+
+        NomadAgent[] up = [.. past.Members.Where(static one => one.Status == GossipStatus.Alive).Select(one => Launch(one.About))];
+        Array.ForEach(up, agent => agent.Resume(past));
+    }
+
+    public override Duration Now => _agenda.Now;
+
+    public override int ServerCount => _disks.Length;
+
+    public override int? Leader => Leading?.Process.Number;
+
+    public override Configuration? Votes => Leading?.Reign!.Tip.Votes;
+
+    public override bool AreVotesCommitted => Leading?.Reign is { } reign && reign.Commit >= reign.Tip.VotesIndex;
+
+    public override AutopilotState? Health => Leading?.Health;
+
+    public override Duration HealthInterval => NomadAutopilot.HealthInterval;
+
+    public override LogIndex Committed => _site.Commits.Progress;
+
+    private int Founders => Scenario.ServerCount - Scenario.Cluster.Added;
+
+    private Wires Wires => _site.Wires;
+
+    // A leader that was paused or cut off may not know yet that it has a successor.
+    private NomadAgent? Leading
+    {
+        get
+        {
+            NomadAgent? latest = null;
+            for (int server = 0; server < ServerCount; server++)
+            {
+                if (Wires.AgentOf(server) is { Reign: { } reign } agent && !(latest?.Reign!.Tip.Term > reign.Tip.Term))
+                {
+                    latest = agent;
+                }
+            }
+
+            return latest;
+        }
+    }
+
+    /// <summary>Plays the scenario to its end.</summary>
+    public SimulationResult Play()
+    {
+        RunFor(_warmUp);
+        Script.Begin(Scenario.Duration);
+        if (Scenario.RequestGap is { Nanos: > 0 } gap)
+        {
+            WriteEvery(gap);
+        }
+
+        RunFor(Scenario.Duration);
+        return new()
+        {
+            Seed = Scenario.Seed,
+            Servers = ServerCount,
+            TraceHash = 0,
+            Elapsed = Now,
+            Events = _agenda.Scheduled,
+            MessagesSent = 0,
+            MessagesDelivered = 0,
+            Elections = _site.Commits.Elections,
+            Committed = Committed,
+            Requests = 0,
+            Answered = 0,
+            Acknowledged = 0,
+            Faults = new(),
+            Asked = [],
+            Traits = $"a model of {Scenario.Cluster.Product.Title()}, which has no trace and does not count messages or requests",
+            ReplayCommand = string.Create(CultureInfo.InvariantCulture, $"the same question with seed {Scenario.Seed}"),
+        };
+    }
+
+    public void RunFor(Duration span) => _agenda.RunUntil(Now + span, _isCancelled);
+
+    public Duration ElectionTimeout => _site.Timeouts.Election;
+
+    public bool IsPaused(int server) => Wires.AgentOf(server) is { Process.IsPaused: true };
+
+    public bool Reaches(int from, int to) => Wires.Reaches(from, to);
+
+    // The leader's list, or else that of the first server that runs.
+    public bool IsListedAsFailed(int server) =>
+        (Leading ?? Enumerable.Range(0, ServerCount).Select(Wires.AgentOf)
+            .FirstOrDefault(static one => one is { Process.IsPaused: false }))
+            ?.Gossip.Members.Of(server)?.Status >= GossipStatus.Failed;
+
+    public override ServerId IdOf(int server) => _disks[server]?.Id ?? default;
+
+    public override ServerAddress AddressOf(int server) => NomadAddresses.Of(server);
+
+    public override bool IsUp(int server) => Wires.AgentOf(server) is not null;
+
+    public override bool IsHere(int server) => _disks[server] is not null;
+
+    public override void Later(Duration span, Action action) => _agenda.After(span, action);
+
+    public override void Say(string what) => Teller?.Said(what);
+
+    // Nomad syncs before it replies, so a crash loses nothing that matters.
+    public override void Crash(int server, SimDiskCrash loss) => End(server, "crashes", isPoweredOff: true);
+
+    public override void Kill(int server) => End(server, "is killed");
+
+    public override void Shutdown(int server) => Shutdown(server, null);
+
+    public override void Restart(int server)
+    {
+        if (IsHere(server) && !IsUp(server))
+        {
+            Launch(server).Start();
+            Say($"s{server} starts");
+        }
+    }
+
+    public override void Upgrade(int server, string version, Duration down)
+    {
+        _versions[server] = version;
+        Shutdown(server, () => Later(down, () => Restart(server)));
+    }
+
+    public override void Wipe(int server)
+    {
+        if (IsHere(server))
+        {
+            End(server, "crashes");
+            _wipes++;
+            _disks[server] = NewDisk(server);
+            Say($"s{server} is wiped");
+        }
+    }
+
+    public override void Pause(int server, Duration span)
+    {
+        if (Wires.AgentOf(server)?.Process is { } process)
+        {
+            process.PausedUntil = Now + span > process.PausedUntil ? Now + span : process.PausedUntil;
+            Say($"s{server} pauses for {span.Rounded()}");
+        }
+    }
+
+    public override void Add(int server)
+    {
+        _disks[server] ??= NewDisk(server);
+        Restart(server);
+    }
+
+    public override void Isolate(int server) => Partition([server]);
+
+    public override void Partition(int[] side)
+    {
+        Wires.Split(side);
+        Say($"network splits: {string.Join(' ', side.Select(static server => $"s{server}"))} on one side");
+    }
+
+    public override void Block(int from, int to)
+    {
+        Wires.Block(from, to, isBlocked: true);
+        Say($"nothing from s{from} reaches s{to}");
+    }
+
+    public override void CutLink(int one, int other) => SetLink(one, other, isCut: true);
+
+    public override void MendLink(int one, int other) => SetLink(one, other, isCut: false);
+
+    public override void Delay(int one, int other, Duration oneWay) => Wires.Delay(one, other, oneWay);
+
+    public override void Heal()
+    {
+        Wires.Heal();
+        Say("network heals");
+    }
+
+    public override void Request(int server, ServerRequest request) => Forward(server, request, Now + _holdTimeout);
+
+    // A server holds a request for a while if it finds no leader.
+    private void Forward(int server, ServerRequest request, Duration until)
+    {
+        if (Leading is { IsReady: true, Process.IsPaused: false } leader && Wires.Reaches(server, leader.Process.Number))
+        {
+            leader.Serve(request);
+        }
+        else if (Now < until)
+        {
+            Later(Script.LookEvery, () => Forward(server, request, until));
+        }
+    }
+
+    private void WriteEvery(Duration gap) => Later(gap, () =>
+    {
+        if (Leading is { IsReady: true, Process.IsPaused: false, Reign: { } reign })
+        {
+            reign.Write(null);
+        }
+
+        WriteEvery(gap);
+    });
+
+    private void Shutdown(int server, Action? stopped)
+    {
+        NomadAgent? agent = Wires.AgentOf(server);
+        if (agent is null)
+        {
+            stopped?.Invoke();
+            return;
+        }
+
+        Say($"s{server} is asked to stop");
+        agent.Terminate(() =>
+        {
+            End(server, "stops");
+            stopped?.Invoke();
+        });
+    }
+
+    private void End(int server, string how, bool isPoweredOff = false)
+    {
+        if (Wires.AgentOf(server) is { } agent)
+        {
+            agent.Process.IsRunning = false;
+            Wires.Detach(server, isPoweredOff);
+            Say($"s{server} {how}");
+        }
+    }
+
+    private void SetLink(int one, int other, bool isCut)
+    {
+        Wires.Block(one, other, isCut);
+        Wires.Block(other, one, isCut);
+        Say($"s{one} and s{other} {(isCut ? "cannot reach each other" : "can reach each other again")}");
+    }
+
+    private NomadAgent Launch(int server)
+    {
+        NomadAgent agent = new(new(server, _agenda), _disks[server]!, TagsOf(server), _site);
+        Wires.Attach(server, agent);
+        return agent;
+    }
+
+    // Ids are random in Nomad, and autopilot removes servers in their order.
+    private NomadDisk NewDisk(int server) => new(new ServerId(
+        string.Create(CultureInfo.InvariantCulture, $"{_agenda.Below(int.MaxValue):x8}-{server}-{_wipes}")));
+
+    private AutopilotServer TagsOf(int server) => new()
+    {
+        Id = IdOf(server),
+        Name = string.Create(CultureInfo.InvariantCulture, $"s{server}"),
+        Address = AddressOf(server),
+        Version = _versions[server].Length > 0 ? _versions[server] : DefaultVersion,
+        RaftVersion = 3,
+        Meta = _meta[server],
+    };
+}

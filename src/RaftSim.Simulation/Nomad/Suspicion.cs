@@ -1,0 +1,46 @@
+using System.Globalization;
+using System.Numerics;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>
+/// How long a server is suspected before it counts as failed: 30 s with up to five servers. With more it begins at six times
+/// that, and falls back as four other servers confirm it. Source: Dadgar et al., "Lifeguard", 2018, with memberlist's settings
+/// for wide-area networks.
+/// </summary>
+/// <param name="accuser">The server that raised it.</param>
+/// <param name="since">When it began.</param>
+/// <param name="members">The number of servers that gossip knows.</param>
+internal sealed class Suspicion(int accuser, Duration since, int members)
+{
+    private const int ConfirmationsMax = 4;
+    private const int LongestTimes = 6;
+
+    private readonly List<int> _accusers = [accuser];
+    private readonly int _wanted = members - 2 < ConfirmationsMax ? 0 : ConfirmationsMax;
+    private readonly Duration _shortest = Duration.Seconds(30) * MilliLog10(Math.Max(10, members)) / 1000;
+
+    /// <summary>When the server counts as failed.</summary>
+    public Duration End => since + _shortest + (_wanted == 0
+        ? Duration.Zero
+        : _shortest * (LongestTimes - 1) * PerMilleLeft[_accusers.Count - 1] / 1000);
+
+    // 1 - ln(confirmations + 1) / ln(5).
+    private static ReadOnlySpan<int> PerMilleLeft => [1000, 569, 317, 139, 0];
+
+    /// <summary>Counts another accuser. Returns whether that shortened the suspicion.</summary>
+    public bool Confirm(int from)
+    {
+        bool isNew = _accusers.Count <= _wanted && !_accusers.Contains(from);
+        if (isNew)
+        {
+            _accusers.Add(from);
+        }
+
+        return isNew;
+    }
+
+    // The number of digits of n^1000 gives the logarithm without floating point.
+    private static int MilliLog10(int number) =>
+        number == 10 ? 1000 : BigInteger.Pow(number, 1000).ToString(CultureInfo.InvariantCulture).Length - 1;
+}

@@ -1,0 +1,127 @@
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>The network between the servers of the model: packets for gossip, and calls over TCP for everything else.</summary>
+/// <param name="servers">The number of servers.</param>
+internal sealed class Wires(int servers)
+{
+    private static readonly Duration _latency = Duration.Milliseconds(1);
+    private static readonly Duration _callTimeout = Duration.Seconds(10);
+    private static readonly Duration _firstRetransmission = Duration.Milliseconds(200);
+
+    private readonly NomadAgent?[] _agents = new NomadAgent?[servers];
+    private readonly bool[] _isPoweredOff = new bool[servers];
+    private readonly bool[] _side = new bool[servers];
+    private readonly bool[] _isBlocked = new bool[servers * servers];
+    private readonly Duration[] _delays = new Duration[servers * servers];
+
+    /// <summary>Returns the agent of a server; null if the server is down.</summary>
+    public NomadAgent? AgentOf(int server) => _agents[server];
+
+    /// <summary>Connects a server's new agent.</summary>
+    public void Attach(int server, NomadAgent agent) => (_agents[server], _isPoweredOff[server]) = (agent, false);
+
+    /// <summary>Disconnects a server. Its machine refuses connections, unless it is off and therefore silent.</summary>
+    public void Detach(int server, bool isPoweredOff) => (_agents[server], _isPoweredOff[server]) = (null, isPoweredOff);
+
+    /// <summary>Separates some servers from all others, in place of an earlier partition.</summary>
+    public void Split(int[] side)
+    {
+        Array.Clear(_side);
+        Array.ForEach(side, server => _side[server] = true);
+    }
+
+    /// <summary>Blocks one direction of a link, or opens it again.</summary>
+    public void Block(int from, int to, bool isBlocked) => _isBlocked[(from * servers) + to] = isBlocked;
+
+    /// <summary>Sets the extra delay of both directions of a link.</summary>
+    public void Delay(int one, int other, Duration span) =>
+        _delays[(one * servers) + other] = _delays[(other * servers) + one] = span;
+
+    /// <summary>Ends all partitions, blocks and delays.</summary>
+    public void Heal()
+    {
+        Array.Clear(_side);
+        Array.Clear(_isBlocked);
+        Array.Clear(_delays);
+    }
+
+    /// <summary>Returns whether the network delivers from one server to another.</summary>
+    public bool Reaches(int from, int to) => _side[from] == _side[to] && !_isBlocked[(from * servers) + to];
+
+    /// <summary>Sends a packet, which is lost if it cannot be delivered. A paused server gets it later.</summary>
+    public void Send(int from, int to, Action<NomadAgent> receive)
+    {
+        if (Reaches(from, to) && _agents[to] is { } agent)
+        {
+            agent.Process.After(LatencyOf(from, to), () => receive(agent));
+        }
+    }
+
+    /// <summary>Calls another server. Either the reply or the failure arrives, at the latest after 10 s.</summary>
+    /// <param name="from">The caller.</param>
+    /// <param name="to">The server that is called.</param>
+    /// <param name="serve">Runs on that server, and returns what the caller does with the reply.</param>
+    /// <param name="failed">What the caller does if the call is refused or times out.</param>
+    public void Call(AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed = null) =>
+        new Exchange(this, from, to, serve, failed).Send();
+
+    private Duration LatencyOf(int from, int to) => _latency + _delays[(from * servers) + to];
+
+    private sealed class Exchange(Wires wires, AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed)
+    {
+        private readonly Duration _deadline = from.Agenda.Now + _callTimeout;
+        private Duration _retransmission = _firstRetransmission;
+
+        private Duration Left => _deadline - from.Agenda.Now;
+
+        private Duration Latency => wires.LatencyOf(from.Number, to);
+
+        // TCP needs both directions, and tries again at growing intervals.
+        public void Send()
+        {
+            if (wires.Reaches(from.Number, to) && wires.Reaches(to, from.Number) && !wires._isPoweredOff[to])
+            {
+                from.Agenda.After(Latency, Arrive);
+            }
+            else if (_retransmission < Left)
+            {
+                from.After(_retransmission, Send);
+                _retransmission *= 2;
+            }
+            else
+            {
+                Fail(Left);
+            }
+        }
+
+        private void Arrive()
+        {
+            NomadAgent? agent = wires._agents[to];
+            if (agent is null)
+            {
+                Fail(Latency);
+            }
+            else if (!agent.Process.IsPaused)
+            {
+                Action reply = serve(agent);
+                from.After(Latency < Left ? Latency : Left, Latency < Left ? reply : failed ?? (static () => { }));
+            }
+            else if (agent.Process.PausedUntil < _deadline)
+            {
+                from.Agenda.After(agent.Process.PausedUntil - from.Agenda.Now, Arrive);
+            }
+            else
+            {
+                Fail(Left);
+            }
+        }
+
+        private void Fail(Duration after)
+        {
+            if (failed is not null)
+            {
+                from.After(after, failed);
+            }
+        }
+    }
+}
