@@ -137,7 +137,11 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
         {
-            site.Raise(new(ServerEventKind.Autopilot, refusal.Reason, refusal.Server) { Code = refusal.Code });
+            // A server that gossip does not know has no name there.
+            string text = reign.Tip.Votes.TryFind(refusal.Server, out ConfiguredServer kept)
+                ? refusal.Reason.Replace(kept.Id.Value, $"s{NomadAddresses.NumberAt(kept.Address)}", StringComparison.Ordinal)
+                : refusal.Reason;
+            site.Raise(new(ServerEventKind.Autopilot, text, refusal.Server) { Code = refusal.Code });
         }
 
         foreach (AutopilotAction action in plan.Actions)

@@ -21,6 +21,7 @@ internal sealed class NomadReign(
     private readonly List<(ConfiguredServer Server, FollowerFeed Feed)> _followers = [];
     private readonly Queue<Func<Configuration, ConfiguredServer[]>> _changes = [];
     private readonly LogIndex _first = disk.Tip.Index.Next;
+    private Duration _transferUntil;
 
     /// <summary>The highest index that this leader has committed.</summary>
     public LogIndex Commit { get; private set; }
@@ -45,8 +46,14 @@ internal sealed class NomadReign(
         _followers.ForEach(static follower => follower.Feed.IsStopped = true);
     }
 
-    /// <summary>Appends a write, which may change the settings of autopilot.</summary>
-    public void Write(AutopilotConfig? settings) => Append(settings is null ? Tip : Tip with { Settings = settings });
+    /// <summary>Appends a write, which may change the settings of autopilot. It is refused during a transfer.</summary>
+    public void Write(AutopilotConfig? settings)
+    {
+        if (process.Agenda.Now >= _transferUntil)
+        {
+            Append(settings is null ? Tip : Tip with { Settings = settings });
+        }
+    }
 
     /// <summary>Adds a server without a vote, in place of any server with the same address and another id.</summary>
     public void Admit(ServerId id, ServerAddress address)
@@ -72,6 +79,7 @@ internal sealed class NomadReign(
             if (server.Address == to && server.Suffrage == Suffrage.Voter)
             {
                 (Term term, LogTip tip) = (disk.Term, Tip);
+                _transferUntil = process.Agenda.Now + timeouts.Election;
                 wires.Call(process, feed.Follower, agent =>
                 {
                     if (agent.Elections.Append(process.Number, term, tip) == term)
