@@ -91,6 +91,36 @@ internal sealed class OperatorClient : IDisposable
     }
 
     /// <summary>
+    /// Returns a response of any status: its body if that is a JSON object, and the server's time if it has the header Date.
+    /// If there is no response, the text of the error begins with <paramref name="failure"/>.
+    /// </summary>
+    public async Task<(HttpStatusCode Status, JsonObject? Body, DateTimeOffset? Date)> PeekAsync(
+        string path, string failure, CancellationToken cancellation)
+    {
+        try
+        {
+            using HttpResponseMessage reply = await _client.GetAsync(Locate(path), cancellation);
+            return (reply.StatusCode, ObjectIn(await reply.Content.ReadAsStringAsync(cancellation)), reply.Headers.Date);
+        }
+        catch (Exception e) when (WhyNoAnswer(e, cancellation) is { } reason)
+        {
+            throw UsageException.Whole(failure + reason);
+        }
+
+        static JsonObject? ObjectIn(string body)
+        {
+            try
+            {
+                return JsonNode.Parse(body, documentOptions: new() { AllowDuplicateProperties = false }) as JsonObject;
+            }
+            catch (JsonException)
+            {
+                return null;
+            }
+        }
+    }
+
+    /// <summary>
     /// Returns the body of a response with status 200. Any other response is an error. Its text begins with
     /// <paramref name="failure"/> and continues like the errors of Nomad's client.
     /// </summary>

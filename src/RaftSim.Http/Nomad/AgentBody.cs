@@ -32,7 +32,7 @@ internal static class AgentBody
         AgentMember self = reply.Members.First(member => member.Id == reply.Status.Self);
         json.BeginObject();
         json.Name("config");
-        WriteConfig(json, self, request);
+        WriteConfig(json, self, reply.Setup, request);
         json.Name("member");
         WriteMember(json, self);
         json.Name("stats");
@@ -100,11 +100,16 @@ internal static class AgentBody
         json.EndObject();
     }
 
-    private static void WriteConfig(NomadJson json, AgentMember self, ApiRequest request)
+    private static void WriteConfig(NomadJson json, AgentMember self, AgentSetup? setup, ApiRequest request)
     {
         json.BeginObject();
         json.Text("Datacenter", Datacenter);
         json.Text("NodeName", request.Server.Name);
+        if (setup is not null)
+        {
+            WriteSetup(json, setup);
+        }
+
         json.Text("Region", request.Server.Region);
         json.Name("UI");
         json.BeginObject();
@@ -114,6 +119,21 @@ internal static class AgentBody
         json.BeginObject();
         json.Text("Version", self.Version);
         json.EndObject();
+        json.EndObject();
+    }
+
+    // Nomad has no such object. It holds what a simulation of this server needs to know.
+    private static void WriteSetup(NomadJson json, AgentSetup setup)
+    {
+        json.Name("RaftSim");
+        json.BeginObject();
+        json.Text("AutopilotReconcileInterval", setup.Options.AutopilotReconcileInterval.ToString());
+        json.Bool("AutopilotReconciliation", setup.Options.ReconciliationEnabled);
+        json.Text("AutopilotStateInterval", setup.Options.AutopilotStateInterval.ToString());
+        json.Text("ElectionTimeout", setup.Options.ElectionTimeout.ToString());
+        json.Text("Engine", setup.Engine);
+        json.Text("FailureTimeout", setup.Options.FailureTimeout.ToString());
+        json.Text("HeartbeatInterval", setup.Options.HeartbeatInterval.ToString());
         json.EndObject();
     }
 

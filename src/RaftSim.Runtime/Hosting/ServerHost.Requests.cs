@@ -40,7 +40,16 @@ public sealed partial class ServerHost
         }
 
         call.EndWhenCancelled(cancellationToken);
-        return _metrics.MeasuresRequests ? MeasureAsync(call, askedAt) : call.Task;
+        Task<ServerReply> answer = _metrics.MeasuresRequests ? MeasureAsync(call, askedAt) : call.Task;
+        return request is GetAgentRequest ? AddSetupAsync(answer) : answer;
+    }
+
+    private async Task<ServerReply> AddSetupAsync(Task<ServerReply> answer)
+    {
+        ServerReply reply = await answer.ConfigureAwait(false);
+        return reply is AgentReply agent
+            ? agent with { Setup = new(_options.Engine?.Name ?? "builtin", _options.ToServerOptions(Address, default)) }
+            : reply;
     }
 
     private async Task<ServerReply> MeasureAsync(Call call, long? askedAt)

@@ -35,11 +35,11 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("nomad-b stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps nomad-b: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
-        Assert.Equal(3, asked.Count);
+        Assert.Equal(5, asked.Count);
         Assert.All(asked, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
         string saved = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "q.txt"));
-        Assert.Contains("\nversion 1.9.3+ent s0\n", saved, StringComparison.Ordinal);
-        Assert.Contains("\nreplica s0\n", saved, StringComparison.Ordinal);
+        Assert.Contains("\nversion 1.9.3+ent nomad-d\n", saved, StringComparison.Ordinal);
+        Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);
     }
 
     // Goal: a server that has failed already is down in the story, too, so that one more failure stops the cluster.

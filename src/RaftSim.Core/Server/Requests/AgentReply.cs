@@ -33,7 +33,15 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 
     /// <summary>The last index of the log that the server found on its disk when it started.</summary>
     public LogIndex RecoveredThrough { get; init; }
+
+    /// <summary>The server's settings and the name of its engine, which its host adds.</summary>
+    internal AgentSetup? Setup { get; init; }
 }
+
+/// <summary>How a server was started.</summary>
+/// <param name="Engine">The name of its engine.</param>
+/// <param name="Options">Its settings.</param>
+internal sealed record AgentSetup(string Engine, ServerOptions Options);
 
 /// <summary>A server as another one knows it.</summary>
 /// <param name="Id">The Raft id.</param>

@@ -1,0 +1,104 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using RaftSim.Autopilot;
+using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>A server of a running cluster, as Raft, the membership and the health report describe it together.</summary>
+internal sealed record ReportedServer
+{
+    // No delay of a network is as long as this, so a server with an older contact is not merely slow.
+    private static readonly Duration _silence = Duration.Seconds(5);
+
+    /// <summary>Joins what the answers say about a server of the Raft configuration.</summary>
+    public ReportedServer(JsonNode server, ClusterAnswers answers)
+    {
+        Id = TextOf(server, "ID");
+        string node = TextOf(server, "Node") + TextOf(server, "Name");
+
+        // A member of the same name and another id has replaced the server.
+        Member = answers.Members.FirstOrDefault(member => TextOf(member, "Tags", "id") is { Length: > 0 } id
+            ? id.Equals(Id, StringComparison.Ordinal)
+            : TextOf(member, "Name").Equals(node, StringComparison.Ordinal));
+        RealName = new[] { NameOf(Member), WithoutRegion(node, ""), Id }
+            .FirstOrDefault(static name => name is not ("" or "(unknown)"))
+            ?? throw new FormatException("a server has neither a name nor an id");
+        Name = RealName;
+        Zone = Tag(ServerTraits.ZoneTag);
+        IsVoter = TextOf(server, "Voter") is "true";
+        IsLeader = TextOf(server, "Leader") is "true" && !answers.IsStale;
+
+        JsonNode? health = answers.Health.FirstOrDefault(one => TextOf(one, "ID").Equals(Id, StringComparison.Ordinal));
+        IsUnhealthy = TextOf(health, "Healthy") is "false";
+        Status = TextOf(Member, "Status");
+        IsGone = !IsLeader && (Status is not "alive" || TextOf(health, "SerfStatus") is "failed" or "left");
+        bool isUnheard = Duration.TryParse(TextOf(health, "LastContact"), out Duration contact, out _) && contact > _silence;
+        IsSilent = !IsLeader && !IsGone && IsUnhealthy && (isUnheard || (IsVoter && TextOf(health, "LastTerm") is "0"));
+        if (!IsUnhealthy && !IsGone && answers.Date is { } now && DateTimeOffset.TryParse(
+            TextOf(health, "StableSince"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var since))
+        {
+            HealthyFor = Duration.Seconds(Math.Clamp((long)(now - since).TotalSeconds, 0, int.MaxValue));
+        }
+    }
+
+    /// <summary>Its id in Raft.</summary>
+    public string Id { get; }
+
+    /// <summary>Its entry in the membership; null if it has none.</summary>
+    public JsonNode? Member { get; }
+
+    /// <summary>Its name in the cluster, without the region.</summary>
+    public string RealName { get; }
+
+    /// <summary>Its name in a question.</summary>
+    public string Name { get; init; }
+
+    /// <summary>The name of its zone in a question; empty for none.</summary>
+    public string Zone { get; init; }
+
+    /// <summary>Its version; empty if it reports none that can be read.</summary>
+    public string Version => Autopilot.UpgradeVersion.Parse(Tag("build")).IsValid ? Tag("build") : "";
+
+    /// <summary>Its custom upgrade version; empty for none.</summary>
+    public string UpgradeVersion => Tag(ServerTraits.VersionTag);
+
+    /// <summary>Whether it runs Nomad Enterprise.</summary>
+    public bool IsEnterprise => Version.Contains("+ent", StringComparison.Ordinal);
+
+    /// <summary>Whether it was started as a read replica.</summary>
+    public bool IsMarkedReplica => Tag(ServerTraits.NonVoterTag) is "1" or "true";
+
+    /// <summary>Whether it has a vote.</summary>
+    public bool IsVoter { get; }
+
+    /// <summary>Whether it leads.</summary>
+    public bool IsLeader { get; }
+
+    /// <summary>Its status in the membership; empty if it has none.</summary>
+    public string Status { get; }
+
+    /// <summary>Whether it has failed or left, or the membership does not know it.</summary>
+    public bool IsGone { get; }
+
+    /// <summary>Whether it still counts as alive, but does not answer the leader.</summary>
+    public bool IsSilent { get; }
+
+    /// <summary>Whether the simulation starts without it.</summary>
+    public bool IsDown => IsGone || IsSilent;
+
+    /// <summary>Whether the leader reports it as unhealthy.</summary>
+    public bool IsUnhealthy { get; }
+
+    /// <summary>For how long it has been healthy, in whole seconds; null if it is not, or if that is not known.</summary>
+    public Duration? HealthyFor { get; }
+
+    /// <summary>Returns the name of a member without its region.</summary>
+    public static string NameOf(JsonNode? member) => WithoutRegion(TextOf(member, "Name"), TextOf(member, "Tags", "region"));
+
+    /// <summary>Returns one of its tags; empty if it has no such tag.</summary>
+    public string Tag(string name) => TextOf(Member, "Tags", name);
+
+    private static string WithoutRegion(string node, string region) =>
+        node.LastIndexOf($".{region}", StringComparison.Ordinal) is > 0 and int dot ? node[..dot] : node;
+}

@@ -1,0 +1,212 @@
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.DotNext;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Simulation;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>What <c>what-if --from</c> makes of a cluster's answers: the lines, what it found and what it assumed.</summary>
+public sealed class ClusterReadingTests
+{
+    private const string Zones = """{"EnableRedundancyZones":true}""";
+
+    // Goal: the leader, the votes, the time for which a server has waited and the timing are read, and reported.
+    [Fact]
+    public async Task A_cluster_of_Nomad_is_read_whole()
+    {
+        WhatIfCluster read = await (FakeNomad.With(new("n10") { IsVoter = false }, new("n4") { IsInRaft = false, Status = "left" }) with
+        {
+            Config = """{"LeaveOnTerm":true,"Server":{"RaftMultiplier":5}}""",
+            Settings = """{"MinQuorum":3}""",
+        }).ReadAsync();
+
+        HasLines(
+            read, "product nomad", "servers n1 n2 n3 n10", "leads n2", "waiting n10 healthy 4s", "version 1.11.3 n10",
+            "timing raft_multiplier=5 leave_on_terminate=true");
+        Assert.Equal(
+            [
+                "Nomad 1.11.3, community edition, 4 servers. n2 leads. n1, n2 and n3 vote.",
+                "n10 has no vote, and has been healthy for 4s.",
+                "n4 is no longer a member.",
+                "Autopilot has MinQuorum=3. n1 has raft_multiplier=5 and leave_on_terminate=true.",
+            ],
+            read.Found);
+        Assert.Equal(
+            [
+                "No server has died within the last minute: Nomad reports a dead server as alive for 35 to 60 s.",
+                "All servers have the timing of n1: a server reports only its own.",
+                "The network and the disks are fast, and the load is light.",
+            ],
+            read.Assumed);
+    }
+
+    // Goal: servers that wait for their votes do not save a cluster that loses two of its three voters.
+    [Fact]
+    public async Task Servers_without_a_vote_do_not_count_as_voters()
+    {
+        WhatIfCluster read = await FakeNomad.With(new("n4") { IsVoter = false }, new("n5") { IsVoter = false }).ReadAsync();
+
+        Assert.True(SimScenario.TryRead("at 10s kill n1 n3\nexpect no-leader", read.Cluster, out SimScenario question, out _));
+        Assert.Empty(question.Tell(1).Broken);
+    }
+
+    // Goal: the leader's edition is the product, and a mix of editions is named.
+    [Theory]
+    [InlineData("1.11.3+ent", "1.11.3+ent", "nomad-enterprise", "modelled from its documentation alone")]
+    [InlineData("1.11.3", "1.11.3+ent", "nomad-enterprise", "run both editions")]
+    [InlineData("1.11.3+ent", "1.11.3", "nomad", "run both editions")]
+    [InlineData("1.8.0", "1.8.0", "nomad", "behave like Nomad 1.11")]
+    public async Task The_edition_is_that_of_the_leader(string follower, string leader, string product, string assumed)
+    {
+        WhatIfCluster read = await new FakeNomad(new("n1") { Build = follower }, new("n2") { Build = leader }).ReadAsync();
+
+        HasLines(read, $"product {product}", $"version {follower} n1", "timing raft_multiplier=1 leave_on_terminate=false");
+        Assumes(read, assumed);
+    }
+
+    // Goal: only Enterprise has read replicas. The community edition's waits for a vote, and its zones are said to be ignored.
+    [Theory]
+    [InlineData("1.11.3+ent", "replica n3", "A zone has several voters")]
+    [InlineData("1.11.3", "waiting n3 healthy 4s", "stores the settings for zones and upgrades, and ignores them")]
+    public async Task Zones_and_replicas_depend_on_the_edition(string build, string line, string assumed)
+    {
+        FakeServer voter = new("n1") { Build = build, Zone = "a" };
+        FakeNomad nomad = new(voter, voter with { Name = "n2", Id = "2" }, new("n3") { Build = build, IsVoter = false, IsReplica = true });
+
+        WhatIfCluster read = await (nomad with { Settings = Zones }).ReadAsync();
+
+        HasLines(read, line, "zone a n2");
+        Assert.Contains("Zones: a (n1, n2).", read.Found);
+        Assumes(read, assumed);
+    }
+
+    // Goal: a server is down if it has failed, has left, is unknown or does not answer the leader, and not if it is merely slow.
+    [Theory]
+    [InlineData("failed", 2, "40ms", true, "n4 has failed.")]
+    [InlineData("left", 2, "40ms", true, "n4 has left or is unknown")]
+    [InlineData(null, 2, "40ms", true, "n4 reports no version, and is assumed to run 1.11.3.")]
+    [InlineData("alive", 0, "0s", true, "n4 does not answer the leader, and is assumed to be down.")]
+    [InlineData("alive", 2, "12s", true, "n4 does not answer the leader, and is assumed to be down.")]
+    [InlineData("alive", 2, "300ms", false, "n4 is assumed to recover")]
+    public async Task An_unhealthy_server_is_down_unless_it_answers(string? status, int term, string contact, bool isDown, string said)
+    {
+        WhatIfCluster read = await FakeNomad.With(
+            new FakeServer("n4") { Status = status, IsHealthy = false, LastTerm = term, LastContact = contact }).ReadAsync();
+
+        Assert.Equal(isDown, LinesOf(read).Contains("down n4", StringComparer.Ordinal));
+        HasLines(read, "version 1.11.3 n4");
+        Assert.Contains(read.Found.Concat(read.Assumed), line => line.Contains(said, StringComparison.Ordinal));
+    }
+
+    // Goal: a server that should have had its vote long ago is pointed out, unless it stands by in its zone.
+    [Theory]
+    [InlineData("1.11.3", true)]
+    [InlineData("1.11.3+ent", false)]
+    public async Task A_vote_that_is_overdue_is_pointed_out(string build, bool isOverdue)
+    {
+        FakeNomad nomad = FakeNomad.With(new FakeServer("n4") { IsVoter = false, StableSeconds = 86_400, Zone = "a" });
+
+        WhatIfCluster read = await (nomad with { Servers = [.. nomad.Servers.Select(one => one with { Build = build })], Settings = Zones })
+            .ReadAsync();
+
+        HasLines(read, "waiting n4 healthy 10s");
+        Assert.Equal(isOverdue, read.Assumed.Any(static line => line.StartsWith("n4 should have a vote", StringComparison.Ordinal)));
+    }
+
+    // Goal: a cluster is read when it has no leader, which is when an operator needs an answer most.
+    [Fact]
+    public async Task A_cluster_without_a_leader_is_read_from_what_the_server_last_knew()
+    {
+        FakeNomad nomad = new(new("n1"), new("n2") { Status = "failed" }, new("n3") { Status = "failed" }) { Leader = null };
+
+        WhatIfCluster read = await nomad.ReadAsync();
+
+        HasLines(read, "down n2", "down n3");
+        Assert.Contains("There is no leader.", read.Found[0], StringComparison.Ordinal);
+        Assumes(read, "Without a leader");
+        Assert.True(SimScenario.TryRead("at 5s expect no-leader\nat 10s restart n2\nexpect leader", read.Cluster, out var question, out _));
+        Assert.Empty(question.Tell(1).Broken);
+    }
+
+    // Goal: a token that is not a management token suffices, and what it may not read becomes an assumption.
+    [Fact]
+    public async Task What_a_token_may_not_read_is_assumed()
+    {
+        WhatIfCluster read = await (FakeNomad.With() with { Denied = ["/v1/agent/self", "/v1/operator/raft/configuration"] })
+            .ReadAsync();
+
+        HasLines(read, "product nomad", "servers n1 n2 n3", "leads n2");
+        Assumes(read, "The token may not read /v1/agent/self, so all servers are assumed to have raft_multiplier=1");
+    }
+
+    // Goal: the timing of an agent that is not one of the servers does not count, and other regions and outsiders are named.
+    [Fact]
+    public async Task Servers_outside_the_cluster_are_left_out()
+    {
+        FakeServer far = new("far") { Region = "eu", IsInRaft = false };
+        FakeNomad nomad = new(far, new("n2"), new("n5") { IsInRaft = false }) { Config = """{"Server":{"RaftMultiplier":5}}""" };
+
+        WhatIfCluster read = await nomad.ReadAsync();
+
+        HasLines(read, "servers 1");
+        Assert.DoesNotContain(LinesOf(read), static line => line.StartsWith("timing", StringComparison.Ordinal));
+        Assumes(read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these servers");
+    }
+
+    // Goal: any names give a question that can be saved and read again, and each change of a name is reported.
+    [Fact]
+    public async Task Names_that_the_language_cannot_hold_are_changed()
+    {
+        WhatIfCluster read = await FakeNomad.With(
+            new("n1") { Id = "old", Status = null }, new("Leader") { Zone = "s9" }, new("a b#\nservers 9") { Zone = "all" },
+            new("db.example.org") { Zone = "n2" }).ReadAsync();
+
+        HasLines(read, "down n1-2", "zone s9-2 Leader-2", "zone all-2 a-b--servers-9", "zone n2-2 db.example.org");
+        Assumes(read, "n1-2 for \"n1\"", "all-2 for \"all\"");
+        Assert.Equal(read.Cluster.ToString(), SimScenario.Parse(read.Cluster.ToString()).ToString());
+    }
+
+    // Goal: an older RaftSim server, which reports neither timing nor engine, is recognized, and both are assumed.
+    [Fact]
+    public async Task An_older_RaftSim_server_gives_an_assumption()
+    {
+        WhatIfCluster read = await (FakeNomad.With() with { IsRaftSim = true, Config = "{}" }).ReadAsync();
+
+        Assert.StartsWith("RaftSim 1.11.3, 3 servers.", read.Found[0], StringComparison.Ordinal);
+        Assumes(read, "n1 does not report its timing, so all servers are assumed to have the default timing and the built-in engine");
+    }
+
+    // Goal: our own servers report their timing and their engine, and what the simulator lacks of them is said.
+    [Theory]
+    [InlineData("builtin", "Autopilot only checks health")]
+    [InlineData("dotnext", "With dotnext, an election takes")]
+    public async Task A_RaftSim_server_reports_its_timing_and_its_engine(string engine, string assumed)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(configure: options =>
+        {
+            options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
+            options.ReconciliationEnabled = false;
+        });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
+        await api.StartAsync();
+
+        WhatIfCluster read = await FakeNomad.ReadAsync(api.Urls.Single());
+
+        HasLines(read, "timing ElectionTimeout=1s HeartbeatInterval=50ms FailureTimeout=1s AutopilotStateInterval=100ms "
+            + "AutopilotReconcileInterval=200ms");
+        Assert.Contains($", engine {engine}, 3 servers.", read.Found[0], StringComparison.Ordinal);
+        Assumes(read, assumed);
+    }
+
+    private static string[] LinesOf(WhatIfCluster read) => read.Cluster.ToString().Split('\n');
+
+    private static void HasLines(WhatIfCluster read, params string[] lines) =>
+        Assert.All(lines, line => Assert.Contains(line, LinesOf(read), StringComparer.Ordinal));
+
+    private static void Assumes(WhatIfCluster read, params string[] parts) =>
+        Assert.All(parts, part => Assert.Contains(part, string.Join('\n', read.Assumed), StringComparison.Ordinal));
+}
