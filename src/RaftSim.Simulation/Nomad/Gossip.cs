@@ -27,7 +27,7 @@ internal sealed class Gossip
     /// <param name="wires">The network.</param>
     /// <param name="servers">The number of servers.</param>
     /// <param name="tags">The server's id, version and zone.</param>
-    /// <param name="changed">Called when a server has joined, changed its tags, failed or left.</param>
+    /// <param name="changed">Called when a server has joined, failed or left.</param>
     public Gossip(AgentProcess process, Wires wires, int servers, AutopilotServer tags, Action<int> changed)
     {
         (_process, _wires, _servers) = (process, wires, servers);

@@ -22,7 +22,7 @@ internal sealed class MemberList
     /// <param name="servers">The number of servers.</param>
     /// <param name="tags">Its id, version and zone.</param>
     /// <param name="spread">Passes on a rumour that was new.</param>
-    /// <param name="changed">Called when a server has joined, changed its tags, failed or left.</param>
+    /// <param name="changed">Called when a server has joined, failed or left, but not for new tags.</param>
     public MemberList(AgentProcess process, int servers, AutopilotServer tags, Action<Rumour> spread, Action<int> changed)
     {
         (_process, _spread, _changed) = (process, spread, changed);
@@ -109,8 +109,7 @@ internal sealed class MemberList
             member.Suspicion = new(rumour.From, _process.Agenda.Now, Recent.Count());
             Await(member);
         }
-        else if (rumour.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect
-            || known.Latest.Tags != rumour.Tags)
+        else if (rumour.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect)
         {
             _changed(rumour.About);
         }

@@ -45,7 +45,7 @@ public sealed class NomadRuleTests
     [InlineData("leads s0;at 1s transfer s1 s2;at 2s expect leader s2")]
     [InlineData("leads s0;for 90s;at 1s remove s0 s2;at 1100ms expect removed s2;expect voters 3")]
     [InlineData("leads s0;for 70s;at 1s autopilot CleanupDeadServers=false;at 2s kill s1;expect voters 3")]
-    [InlineData("leads s0;for 40s;at 1s wipe s1;at 2s restart s1;at 5s expect no-vote s1;expect vote s1")]
+    [InlineData("leads s0;for 100s;at 1s wipe s1;at 6s restart s1;at 7s expect unhealthy within 4s;expect vote s1")]
     [InlineData("version 1.9.0;for 80s;at 1s upgrade all 1.10.0;expect version 1.10.0;expect voters 3;expect healthy")]
     public void Requests_of_operators_have_Nomads_effects(string lines) => AssertMet("product nomad;for 5s", lines);
 
