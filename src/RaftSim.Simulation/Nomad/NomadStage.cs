@@ -34,7 +34,7 @@ internal sealed class NomadStage : Stage
         int servers = scenario.ServerCount;
         _isCancelled = isCancelled;
         _agenda = new(scenario.Seed);
-        CommitRecord commits = new(() => { });
+        CommitRecord commits = new(() => Teller?.DataLost());
         _site = new(new Wires(servers), servers, scenario.Cluster, commits, raised => Teller?.Raised(raised));
         _versions = [.. Enumerable.Range(0, servers).Select(server => scenario.Cluster.At(server).Version)];
         _meta = [.. Enumerable.Range(0, servers).Select(server => scenario.Cluster.TagsOf(server, Founders))];
@@ -62,6 +62,8 @@ internal sealed class NomadStage : Stage
     public override AutopilotState? Health => Leading?.Health;
 
     public override Duration HealthInterval => NomadAutopilot.HealthInterval;
+
+    public override Configuration? LastVotes => _disks[0]!.Tip.Votes;
 
     public override LogIndex Committed => _site.Commits.Progress;
 
@@ -119,19 +121,21 @@ internal sealed class NomadStage : Stage
         };
     }
 
-    public void RunFor(Duration span) => _agenda.RunUntil(Now + span, _isCancelled);
+    public override void RunFor(Duration span) => _agenda.RunUntil(Now + span, _isCancelled);
 
-    public Duration ElectionTimeout => _site.Timeouts.Election;
+    public override Duration ElectionTimeout => _site.Timeouts.Election;
 
-    public bool IsPaused(int server) => Wires.AgentOf(server) is { Process.IsPaused: true };
+    public override bool IsPaused(int server) => Wires.AgentOf(server) is { Process.IsPaused: true };
 
-    public bool Reaches(int from, int to) => Wires.Reaches(from, to);
+    public override bool Reaches(int from, int to) => Wires.Reaches(from, to);
 
     // The leader's list, or else that of the first server that runs.
-    public bool IsListedAsFailed(int server) =>
+    public override bool IsListedAsFailed(int server) =>
         (Leading ?? Enumerable.Range(0, ServerCount).Select(Wires.AgentOf)
             .FirstOrDefault(static one => one is { Process.IsPaused: false }))
             ?.Gossip.Members.Of(server)?.Status >= GossipStatus.Failed;
+
+    public override bool IsWiped(int server, in ConfiguredServer entry) => IdOf(server) != entry.Id;
 
     public override ServerId IdOf(int server) => _disks[server]?.Id ?? default;
 
@@ -236,6 +240,7 @@ internal sealed class NomadStage : Stage
 
     private void WriteEvery(Duration gap) => Later(gap, () =>
     {
+        Teller?.WriteSent();
         if (Leading is { IsReady: true, Process.IsPaused: false, Reign: { } reign })
         {
             reign.Write(null);
@@ -254,6 +259,12 @@ internal sealed class NomadStage : Stage
         }
 
         Say($"s{server} is asked to stop");
+        if (agent.Reign is { } reign)
+        {
+            // A leader that leaves commits its own removal and steps down at once.
+            Later(Script.LookEvery / 2, () => Teller?.Committed(reign.Commit >= reign.Tip.VotesIndex ? reign.Tip.Votes : null));
+        }
+
         agent.Terminate(() =>
         {
             End(server, "stops");

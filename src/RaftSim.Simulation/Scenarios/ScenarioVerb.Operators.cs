@@ -31,6 +31,7 @@ internal sealed partial class ScenarioVerb
     private static void Transfer(Stage stage, int asked, int to)
     {
         stage.Tell("the operator transfers leadership to {who}", to);
+        stage.Teller?.Transferring(to);
         Ask(stage, asked, new TransferLeadershipRequest(null, stage.AddressOf(to).Value));
     }
 

@@ -51,6 +51,12 @@ internal abstract class Stage
     /// <summary>The time between two checks of health.</summary>
     public abstract Duration HealthInterval { get; }
 
+    /// <summary>How long a follower waits for its leader before it starts an election, at least.</summary>
+    public abstract Duration ElectionTimeout { get; }
+
+    /// <summary>The configuration that the servers have stored when the clock starts, for a start without a leader.</summary>
+    public abstract Configuration? LastVotes { get; }
+
     /// <summary>The highest index that any server has committed.</summary>
     public abstract LogIndex Committed { get; }
 
@@ -88,6 +94,24 @@ internal abstract class Stage
 
     /// <summary>Returns whether a server exists, up or down. One that is added later does not yet.</summary>
     public abstract bool IsHere(int server);
+
+    /// <summary>Returns whether a server's process is paused.</summary>
+    public abstract bool IsPaused(int server);
+
+    /// <summary>Returns whether the network delivers messages from one server to another, whatever their processes do.</summary>
+    public abstract bool Reaches(int from, int to);
+
+    /// <summary>Returns whether the cluster's list of members shows a server as failed.</summary>
+    public abstract bool IsListedAsFailed(int server);
+
+    /// <summary>Returns whether a server has lost the disk with which it got an entry in the configuration.</summary>
+    public abstract bool IsWiped(int server, in ConfiguredServer entry);
+
+    /// <summary>Returns what is wrong with a server's disk.</summary>
+    public virtual Trouble DiskTroubleOf(int server) => Trouble.None;
+
+    /// <summary>Lets the run go on after its end.</summary>
+    public abstract void RunFor(Duration span);
 
     /// <summary>Schedules an action.</summary>
     public abstract void Later(Duration span, Action action);

@@ -1,6 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -27,6 +28,11 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override Duration HealthInterval => world.At(0).Options.AutopilotStateInterval;
 
+    public override Duration ElectionTimeout => world.At(0).Options.ElectionTimeout;
+
+    public override Configuration? LastVotes =>
+        Enumerable.Range(0, ServerCount).Select(world.Status).MaxBy(static status => status.ConfigurationIndex).Configuration;
+
     public override LogIndex Committed => world.Committed;
 
     public override ServerId IdOf(int server) => world.Status(server).Self;
@@ -36,6 +42,36 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
     public override bool IsUp(int server) => world.IsUp(server);
 
     public override bool IsHere(int server) => world.IsHere(server);
+
+    public override bool IsPaused(int server) => world.At(server).PausedUntil > world.Timeline.Now;
+
+    public override bool Reaches(int from, int to) => !world.Network.IsBlocked(from, to);
+
+    public override bool IsListedAsFailed(int server) =>
+        Health?.Find(IdOf(server)) is { Server.NodeStatus: NodeStatus.Failed or NodeStatus.Left };
+
+    public override bool IsWiped(int server, in ConfiguredServer entry) => world.DiskOf(server) != entry.Disk;
+
+    // Only a pause and a stalled disk disturb a server up to a time in the future.
+    public override Trouble DiskTroubleOf(int server) => world.At(server) switch
+    {
+        { DisturbedAt: long until } when until > world.Timeline.Now => Trouble.StalledDisk,
+        { Disk.IsFull: true } => Trouble.FullDisk,
+        { DiskSlowness: > 1 } => Trouble.SlowDisk,
+        _ => Trouble.None,
+    };
+
+    // The trace and the record end where the scenario does.
+    public override void RunFor(Duration span)
+    {
+        if (world.Record is { } record)
+        {
+            record.Result ??= world.Result;
+        }
+
+        (world.Trace, world.Record) = (null, null);
+        world.RunFor(span);
+    }
 
     public override void Later(Duration span, Action action) => world.Later(span, action);
 

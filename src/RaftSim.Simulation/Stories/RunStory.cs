@@ -32,11 +32,50 @@ public sealed record RunStory
     /// <summary>The result of the run. A violation in it is a defect of the servers, not a part of the story.</summary>
     public required SimulationResult Result { get; init; }
 
-    /// <summary>The longest time without a completed write.</summary>
-    public Duration Standstill => Result.Times.Standstill;
+    /// <summary>
+    /// The longest time without a completed write. It includes time without a leader or without any server to ask, and an outage
+    /// that lasts to the end.
+    /// </summary>
+    public Duration Standstill => LongestOutage ?? Result.Times.Standstill;
 
-    /// <summary>The course of the run without times and names. Runs with the same course have equal values.</summary>
-    internal string Course { get; init; } = "";
+    /// <summary>Whether the cluster takes writes in the end, and has lost no data.</summary>
+    internal bool Survives => LostAt is null && !LosesData && Result.Violation is null;
+
+    /// <summary>When writes stopped for good; null if they did not.</summary>
+    internal Duration? LostAt { get; init; }
+
+    /// <summary>Whether committed entries were lost.</summary>
+    internal bool LosesData { get; init; }
+
+    /// <summary>The longest time in which no write could complete; null if it was not measured.</summary>
+    internal Duration? LongestOutage { get; init; }
+
+    /// <summary>The events from which the lines are made, in order of time.</summary>
+    internal IReadOnlyList<StoryEvent> Events { get; init; } = [];
+
+    /// <summary>Every change of the reported health. The first is at 0.</summary>
+    internal IReadOnlyList<StoryReport> Reports { get; init; } = [];
+
+    /// <summary>The lines, with each long stretch in which only the health flaps as one line.</summary>
+    internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
+
+    /// <summary>The leader at the end; null for none.</summary>
+    internal int? Leader { get; init; }
+
+    /// <summary>The voters at the end, by the last committed configuration.</summary>
+    internal IReadOnlyList<int> Voters { get; init; } = [];
+
+    /// <summary>The other members at the end.</summary>
+    internal IReadOnlyList<int> NonVoters { get; init; } = [];
+
+    /// <summary>The names of the servers that were removed and did not return.</summary>
+    internal IReadOnlyList<string> Removed { get; init; } = [];
+
+    /// <summary>The members that are in trouble at the end.</summary>
+    internal IReadOnlyList<(string Name, Trouble Trouble)> LastTroubles { get; init; } = [];
+
+    /// <summary>The members that were in trouble at some time, and yet reported as healthy.</summary>
+    internal IReadOnlyList<(string Name, Trouble Trouble)> HiddenTroubles { get; init; } = [];
 
     /// <summary>Formats a time: in tenths of a second, and in whole seconds from ten seconds on.</summary>
     public static Duration Round(Duration time)

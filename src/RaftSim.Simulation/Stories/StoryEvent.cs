@@ -1,8 +1,76 @@
 namespace RaftSim.Simulation.Stories;
 
+/// <summary>The kinds of event in a story.</summary>
+internal enum StoryEventKind : byte
+{
+    /// <summary>The operator or the world does something.</summary>
+    Action,
+
+    /// <summary>A time without a leader begins, however short.</summary>
+    NoLeader,
+
+    /// <summary>A server becomes the leader.</summary>
+    NewLeader,
+
+    /// <summary>The leader's report lists a server that was healthy as unhealthy, for any reason.</summary>
+    Unhealthy,
+
+    /// <summary>A server is listed as failed.</summary>
+    Failed,
+
+    /// <summary>The leader's report lists a server as healthy again.</summary>
+    HealthyAgain,
+
+    /// <summary>A server is no longer a member.</summary>
+    Removed,
+
+    /// <summary>A server becomes a member.</summary>
+    Admitted,
+
+    /// <summary>A member gets a vote.</summary>
+    Promoted,
+
+    /// <summary>A member loses its vote.</summary>
+    Demoted,
+
+    /// <summary>Autopilot refuses a change.</summary>
+    Refused,
+
+    /// <summary>A server has been in trouble for a while, and is still reported as healthy.</summary>
+    LooksHealthy,
+
+    /// <summary>One more failure would stop the cluster.</summary>
+    Brink,
+
+    /// <summary>Writes stop for long enough to be noticed.</summary>
+    WritesStop,
+
+    /// <summary>Writes complete again.</summary>
+    WritesResume,
+
+    /// <summary>Committed entries are lost.</summary>
+    DataLost,
+
+    /// <summary>An expectation is not met.</summary>
+    Broken,
+
+    /// <summary>A checker has found a bug.</summary>
+    Violation,
+
+    /// <summary>A sentence that only explains other events, or the reported health.</summary>
+    Remark,
+}
+
 /// <summary>One event of a story.</summary>
 /// <param name="At">The time since the start of the story.</param>
-/// <param name="Form">The sentence, without a full stop.</param>
+/// <param name="Form">The sentence, without a full stop; empty if another sentence covers the event.</param>
 /// <param name="Server">The affected server; -1 for none.</param>
-/// <param name="Key">The kind of event; empty for actions of the operator.</param>
-internal sealed record StoryEvent(Duration At, string Form, int Server, string Key);
+/// <param name="Key">What happens, without names, times and amounts; empty for actions.</param>
+internal sealed record StoryEvent(Duration At, string Form, int Server, string Key)
+{
+    /// <summary>The kind of event.</summary>
+    public StoryEventKind Kind { get; init; }
+
+    /// <summary>For <see cref="StoryEventKind.WritesResume"/>, how long writes had stopped.</summary>
+    public Duration Wait { get; init; }
+}

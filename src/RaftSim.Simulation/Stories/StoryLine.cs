@@ -10,4 +10,7 @@ public sealed record StoryLine(Duration At, StoryHealth Health, int FailureToler
 {
     /// <summary>The events without times and amounts, to find repeated lines.</summary>
     internal string Key { get; init; } = "";
+
+    /// <summary>The indexes of its events among those of the story; none for the line about the end.</summary>
+    internal Range Events { get; init; }
 }

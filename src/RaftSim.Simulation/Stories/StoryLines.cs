@@ -5,78 +5,121 @@ internal static class StoryLines
 {
     private const int RoundLinesMax = 4;
     private const int RoundsMin = 3;
+    private const int FlapsShown = 4;
 
     private static readonly Duration _together = Duration.Seconds(1);
 
-    /// <summary>Returns the lines for the events, in order of time.</summary>
-    /// <param name="events">The events, in any order.</param>
+    /// <summary>Returns the lines for the events.</summary>
+    /// <param name="events">The events, in order of time.</param>
     /// <param name="nameOf">Returns the name of a server.</param>
     /// <param name="reportAt">Returns what the cluster reports at a time.</param>
     public static IReadOnlyList<StoryLine> Make(
         IEnumerable<StoryEvent> events, Func<int, string> nameOf, Func<Duration, (StoryHealth Health, int Tolerance)> reportAt)
     {
         List<StoryLine> lines = [];
-        StoryEvent[] sorted = [.. events.OrderBy(one => one.At)];
-        for (int from = 0, to; from < sorted.Length; from = to)
+        StoryEvent[] all = [.. events];
+        for (int from = 0, to; from < all.Length; from = to)
         {
-            Duration end = sorted[from].At + _together;
             to = from + 1;
-            while (to < sorted.Length && sorted[to].At < end)
+            if (all[from].Form.Length == 0)
+            {
+                continue;
+            }
+
+            // An action does not take the time of something that happened by itself.
+            while (to < all.Length && all[to].At < all[from].At + _together
+                && (all[to].Kind != StoryEventKind.Action || all[from].Kind == StoryEventKind.Action
+                    || all[to].At == all[from].At))
             {
                 to++;
             }
 
-            lines.Add(MakeLine(sorted[from..to], nameOf, reportAt));
+            StoryEvent[] told = Array.FindAll(all[from..to], static one => one.Form.Length > 0);
+            (StoryHealth health, int tolerance) = reportAt(told[^1].At);
+            lines.Add(new(told[0].At, health, tolerance, Sentences(told, nameOf))
+            {
+                Key = string.Join(' ', told.Select(static one => $"{(one.Key.Length > 0 ? one.Key : one.Form)} {one.Server}")
+                    .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
+                Events = from..to,
+            });
         }
 
-        return Shorten(lines);
+        return FoldRepetitions(lines, all);
     }
 
-    private static StoryLine MakeLine(
-        StoryEvent[] events, Func<int, string> nameOf, Func<Duration, (StoryHealth Health, int Tolerance)> reportAt)
+    /// <summary>Returns the lines with one line in place of most of each long stretch in which only the health changes.</summary>
+    public static IReadOnlyList<StoryLine> FoldFlapping(IReadOnlyList<StoryLine> lines, StoryEvent[] events)
     {
-        List<string> sentences = [];
-        foreach (string form in events.Select(one => one.Form).Distinct(StringComparer.Ordinal))
+        List<StoryLine> folded = [];
+        for (int at = 0; at < lines.Count;)
         {
-            string[] names =
-            [
-                .. events.Where(one => one.Server >= 0 && string.Equals(one.Form, form, StringComparison.Ordinal))
-                    .Select(one => one.Server).Distinct().Order().Select(nameOf),
-            ];
-            sentences.Add(StoryText.Sentence(form, names));
+            int count = lines.Skip(at).TakeWhile(line => Array.TrueForAll(events[line.Events], IsFlap)).Count();
+            folded.AddRange(lines.Skip(at).Take(count > FlapsShown * 2 ? FlapsShown : Math.Max(1, count)));
+            if (count > FlapsShown * 2)
+            {
+                folded.Add(Fold(lines[at + FlapsShown], lines[at + count - 1], events, "The health goes on changing like this"));
+            }
+
+            at += Math.Max(1, count);
         }
 
-        (StoryHealth health, int tolerance) = reportAt(events[^1].At);
-        return new StoryLine(events[0].At, health, tolerance, string.Join(' ', sentences))
+        return folded;
+
+        static bool IsFlap(StoryEvent one) => one.Kind is StoryEventKind.Unhealthy or StoryEventKind.HealthyAgain;
+    }
+
+    // Servers share a sentence, unless something else happens to one of them in between.
+    private static string Sentences(StoryEvent[] events, Func<int, string> nameOf)
+    {
+        List<(string Form, SortedSet<int> Servers)> sentences = [];
+        foreach (StoryEvent one in events)
         {
-            Key = string.Join(' ', events.Select(one => $"{(one.Key.Length > 0 ? one.Key : one.Form)} {one.Server}")
-                .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
-        };
+            int same = sentences.FindLastIndex(sentence => string.Equals(sentence.Form, one.Form, StringComparison.Ordinal));
+            if (same < 0 || sentences.FindLastIndex(sentence => sentence.Servers.Contains(one.Server)) > same)
+            {
+                same = sentences.Count;
+                sentences.Add((one.Form, []));
+            }
+
+            sentences[same].Servers.Add(one.Server);
+        }
+
+        return string.Join(' ', sentences.Select(sentence =>
+            StoryText.Sentence(sentence.Form, [.. sentence.Servers.Where(static server => server >= 0).Select(nameOf)])));
     }
 
     // A flapping link would otherwise fill pages.
-    private static List<StoryLine> Shorten(List<StoryLine> lines)
+    private static List<StoryLine> FoldRepetitions(List<StoryLine> lines, StoryEvent[] events)
     {
-        List<StoryLine> shortened = [];
+        List<StoryLine> folded = [];
         for (int at = 0; at < lines.Count;)
         {
             (int size, int rounds) = Enumerable.Range(1, RoundLinesMax).Select(size => (size, RoundsAt(lines, at, size)))
                 .FirstOrDefault(round => round.Item2 >= RoundsMin, (1, 1));
-            shortened.AddRange(lines.GetRange(at, size));
+            folded.AddRange(lines.GetRange(at, size));
             if (rounds > 1)
             {
-                StoryLine last = lines[at + (size * rounds) - 1];
-                shortened.Add(last with
-                {
-                    At = lines[at + size].At,
-                    Text = $"This repeats {rounds - 1} more times, until {RunStory.Round(last.At)}.",
-                });
+                folded.Add(Fold(lines[at + size], lines[at + (size * rounds) - 1], events, $"This repeats {rounds - 1} more times"));
             }
 
             at += size * rounds;
         }
 
-        return shortened;
+        return folded;
+    }
+
+    // The longest wait of a run must stay visible.
+    private static StoryLine Fold(StoryLine first, StoryLine last, StoryEvent[] events, string text)
+    {
+        Range range = first.Events.Start..last.Events.End;
+        Duration wait = events[range].Max(static one => one.Wait);
+        return last with
+        {
+            At = first.At,
+            Events = range,
+            Text = $"{text}, until {RunStory.Round(events[range][^1].At)}."
+                + (wait > Duration.Zero ? $" Writes stop for up to {RunStory.Round(wait)}." : ""),
+        };
     }
 
     private static int RoundsAt(List<StoryLine> lines, int at, int size)

@@ -1,39 +1,65 @@
 using System.Globalization;
 using RaftSim.Raft;
+using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
+using static RaftSim.Simulation.Stories.StoryText;
 
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>
 /// Records a run as an operator would observe it: what happens to servers, what autopilot does, and what the cluster
-/// reports. It observes the world ten times a second and does not affect the run.
+/// reports. It observes the cluster ten times a second and does not affect the run.
 /// </summary>
-/// <param name="stage">The cluster.</param>
-internal sealed partial class StoryTeller(Stage stage)
+internal sealed class StoryTeller
 {
-    // A shorter time without a leader is reported only at its end.
-    private static readonly Duration _shortGap = Duration.Seconds(3);
+    private static readonly Duration _restartMax = Duration.Seconds(3);
 
-    private readonly List<StoryEvent> _events = [];
-    private readonly List<(Duration At, StoryHealth Health, int Tolerance)> _reports = [];
+    private readonly Stage _stage;
+    private readonly StoryNotes _notes;
+    private readonly MemberWatch _members;
+    private readonly LeaderWatch _leaders;
+    private readonly HealthWatch _health;
+    private readonly WriteWatch _writes;
     private readonly List<string> _broken = [];
     private readonly SortedDictionary<int, Duration> _restarting = [];
-    private bool _hasBegun;
+    private bool _isListening;
     private bool _isQuiet;
-    private Duration _leaderless;
-    private Duration _onTheBrink;
-    private Duration? _healthyFrom = Duration.Zero;
+    private bool _hasLostData;
+
+    /// <summary>Creates the teller of one run.</summary>
+    public StoryTeller(Stage stage)
+    {
+        _stage = stage;
+        _notes = new(stage);
+        _members = new(stage, _notes);
+        _leaders = new(stage, _notes, _members);
+        _health = new(stage, _notes, _members);
+        _writes = new(stage, _notes);
+    }
 
     /// <summary>Handles the start of the run.</summary>
     public void Begin()
     {
-        Look();
-        _events.Clear();
-        _hasBegun = true;
-        stage.Script.Watch(() =>
+        if (_stage.Leader is null && _stage.LastVotes is { } votes)
         {
-            Look();
-            return true;
+            _members.Look(votes);
+        }
+
+        Look();
+        _notes.IsOpen = _isListening = true;
+        if (_stage.Leader is null)
+        {
+            _notes.Add(StoryEventKind.NoLeader, "there is no leader");
+        }
+
+        _stage.Script.Watch(() =>
+        {
+            if (_isListening)
+            {
+                Look();
+            }
+
+            return _isListening;
         });
     }
 
@@ -49,103 +75,246 @@ internal sealed partial class StoryTeller(Stage stage)
     public void Tell(string form, ReadOnlySpan<int> servers)
     {
         BeginQuiet();
-        foreach (int server in servers)
+        foreach (int server in _isListening ? (servers.IsEmpty ? [-1] : servers) : [])
         {
-            _restarting[server] = stage.SinceStart + _shortGap;
-            Add(form, server, "");
-        }
-
-        if (servers.IsEmpty)
-        {
-            Add(form, -1, "");
+            _restarting[server] = _stage.SinceStart + _restartMax;
+            _notes.Add(StoryEventKind.Action, form, server);
         }
     }
 
     /// <summary>Records a report of the world, unless the story already contains its cause.</summary>
     public void Said(string what)
     {
-        if (!_hasBegun || _isQuiet || what.StartsWith("scenario: ", StringComparison.Ordinal))
+        if (!_isListening || what.StartsWith("scenario: ", StringComparison.Ordinal))
         {
             return;
         }
 
         string[] words = what.Split(' ', 2);
-        if (!Decision.TryParseServer(words[0], out int server) || words[1].StartsWith("and ", StringComparison.Ordinal))
+        if (Decision.TryParseServer(words[0], out int server) && !words[1].StartsWith("and ", StringComparison.Ordinal))
         {
-            Add(StoryText.Rename(what, stage.NameOf), -1, "");
-            return;
+            Did(server, words[1]);
         }
-
-        // The story already mentions a requested stop and a planned restart.
-        string does = words[1].Split("; unsynced data: ")[0];
-        bool isKnown = does is "stops" || does.StartsWith("receives request", StringComparison.Ordinal)
-            || (does is "starts" && _restarting.TryGetValue(server, out Duration until) && stage.SinceStart <= until);
-        if (!isKnown)
+        else if (!_isQuiet)
         {
-            Add($"{StoryText.Who} {(does is "is asked to stop" ? "stops" : does)}", server, "");
+            _notes.Add(StoryEventKind.Action, Rename(WorldWords.OfNetwork(what), _stage.NameOf));
+        }
+    }
+
+    /// <summary>Handles an event of a server that matters to an operator.</summary>
+    public void Raised(in ServerEvent raised)
+    {
+        if (raised.Kind == ServerEventKind.HealthChanged && !raised.Subject.IsNone)
+        {
+            _health.Raised(raised);
+        }
+        else if (raised is { Kind: ServerEventKind.Autopilot, Code: (EventAction.TransferLeadership, EventPhase.Issued, _) })
+        {
+            string why = Rename(WorldWords.OfServer(raised.Text).Split(": ", 2)[^1], _stage.NameOf);
+            _leaders.Transferring(_stage.NumberOf(raised.Subject) ?? -1, $"at autopilot's request, because {why}");
+        }
+        else if (raised.Kind == ServerEventKind.Autopilot && (_isListening || !_notes.IsOpen))
+        {
+            _members.Raised(raised);
+        }
+    }
+
+    /// <summary>Notes that the operator asks for a transfer of leadership to a server.</summary>
+    public void Transferring(int to) => _leaders.Transferring(to, "at the operator's request");
+
+    /// <summary>Notes a configuration that was committed by a leader which is gone before the next look.</summary>
+    public void Committed(Configuration? votes)
+    {
+        if (_isListening && votes is not null)
+        {
+            _members.Look(votes);
+        }
+    }
+
+    /// <summary>Notes that a caller tries a write, through a server if it finds one.</summary>
+    public void WriteSent(int? server = null)
+    {
+        // While a majority works, the caller of a server that is out of touch with it would try another.
+        bool isAskedInVain = server is int asked && _stage.Leader is int leader
+            && (_members.Find(asked) is not { } member || !_members.TroubleOf(member, leader).Answers())
+            && _members.SpareOf(leader) >= 0;
+        if (_isListening && !isAskedInVain)
+        {
+            _writes.Sent();
+        }
+    }
+
+    /// <summary>Notes that the cluster goes on without entries that it had committed.</summary>
+    public void DataLost()
+    {
+        _hasLostData = true;
+        if (_isListening)
+        {
+            _notes.Add(StoryEventKind.DataLost, "committed data is lost");
         }
     }
 
     /// <summary>Handles a failed expectation.</summary>
     public void Broke(string what)
     {
-        _broken.Add(what);
-        Add($"not as expected: {what}", -1, "broken");
+        if (_isListening)
+        {
+            _broken.Add(what);
+            _notes.Add(StoryEventKind.Broken, $"not as expected: {what}", -1, " " + what.Split(':')[0]);
+        }
     }
 
     /// <summary>Handles the end of the run.</summary>
     public RunStory End(ulong seed, SimulationResult result)
     {
-        Duration end = stage.SinceStart;
-        if (_lostAt is { } lost && end - lost < _shortGap)
+        Duration end = _stage.SinceStart;
+        Duration startedAt = _stage.Now - end;
+        if (_isListening)
         {
-            _events.Add(new(lost, "there is no leader", -1, "leaderless"));
+            Look();
         }
 
-        if (result.Violation is { } violation)
+        (_isListening, _notes.IsOpen) = (false, true);
+        _leaders.End();
+        int? leader = _stage.Leader;
+        (string Name, Trouble Trouble)[] troubles = Troubled(leader, _members.All);
+        string state = Describe(leader);
+        result = Conclude(result, end);
+        if (_writes.ResumedAfterEnd is { } more)
         {
-            Add($"a checker found a violation, which is a bug: {violation.Checker}: {violation.Explanation}", -1, "violation");
+            state += $". Writes would resume {RunStory.Round(more)} later";
         }
 
-        (StoryHealth Health, int Tolerance) last = ReportAt(end);
-        string course = string.Join(' ', _events.Where(one => one.Key.Length > 0).GroupBy(one => one.Key, StringComparer.Ordinal)
-            .OrderBy(group => group.Key, StringComparer.Ordinal)
-            .Select(group => $"{group.Key}:{group.Select(one => one.Server).Distinct().Count()}"));
-        IReadOnlyList<StoryLine> lines = StoryLines.Make(_events, stage.NameOf, ReportAt);
+        StoryEvent[] events = [.. _notes.Events.OrderBy(static one => one.At)];
+        StoryReport[] reports = _health.Reports.Count > 0 ? [.. _health.Reports] : [default];
+        IReadOnlyList<StoryLine> lines = StoryLines.Make(events, _stage.NameOf, at => ReportAt(reports, at));
+        StoryLine last = new(end, reports[^1].Health, reports[^1].Tolerance, $"End of the run: {state}.");
         return new RunStory
         {
             Seed = seed,
-            Lines = [.. lines, new StoryLine(end, last.Health, last.Tolerance, $"End of the run: {Describe()}.")],
+            Lines = [.. lines, last],
+            ShortLines = [.. StoryLines.FoldFlapping(lines, events), last],
             Broken = _broken,
-            Leaderless = _leaderless,
-            OnTheBrink = _onTheBrink,
-            HealthyFrom = _healthyFrom,
-            StartedAt = stage.Now - end,
+            Leaderless = TimeOf(reports, end, static report => report.Health == StoryHealth.NoLeader),
+            OnTheBrink = TimeOf(reports, end, static report => report.Tolerance == 0),
+            HealthyFrom = HealthyFrom(reports),
+            StartedAt = startedAt,
             Result = result,
-            Course = string.Create(CultureInfo.InvariantCulture, $"{course} {last} {Voters.Count()}"),
+            Events = events,
+            Reports = reports,
+            Leader = leader,
+            Voters = [.. _members.All.Where(static member => member.IsVoter).Select(static member => member.Number)],
+            NonVoters = [.. _members.All.Where(static member => !member.IsVoter).Select(static member => member.Number)],
+            LongestOutage = _writes.Longest,
+            LostAt = _writes.LostAt,
+            LosesData = _hasLostData,
+            Removed = [.. _members.Removed.Select(_stage.NameOf)],
+            LastTroubles = troubles,
+            HiddenTroubles = [.. _health.Hidden.Select(one => (_stage.NameOf(one.Key), one.Value))],
         };
     }
 
-    private IEnumerable<int> Voters => Members.Where(member => member.Suffrage == Suffrage.Voter)
-        .Select(member => stage.NumberOf(member.Id) ?? -1).Where(server => server >= 0).Order();
-
-    private IEnumerable<ConfiguredServer> Members => _votes?.Servers.ToArray() ?? [];
-
-    private string Describe()
+    private static (StoryHealth Health, int Tolerance) ReportAt(StoryReport[] reports, Duration time)
     {
-        int[] voters = [.. Voters];
-        string[] down = [.. voters.Where(server => !stage.IsUp(server)).Select(stage.NameOf)];
-        string leads = stage.Leader is int leader ? $"{stage.NameOf(leader)} is the leader" : "there is no leader";
-        string votes = string.Create(CultureInfo.InvariantCulture, $"{voters.Length} voter{(voters.Length == 1 ? "" : "s")}");
-        string missing = down.Length == 0 ? "" : $", of which {StoryText.Join(down)} {(down.Length > 1 ? "are" : "is")} down";
-        return $"{leads}; {votes}: {StoryText.Join([.. voters.Select(stage.NameOf)])}{missing}";
+        StoryReport report = Array.FindLast(reports, report => report.At <= time + Script.LookEvery);
+        return (report.Health, report.Tolerance);
     }
 
-    private void Add(string form, int server, string key) => _events.Add(new(stage.SinceStart, form, server, key));
+    private static Duration TimeOf(StoryReport[] reports, Duration end, Func<StoryReport, bool> counts) => new(reports.Index()
+        .Where(one => counts(one.Item))
+        .Sum(one => ((one.Index + 1 < reports.Length ? reports[one.Index + 1].At : end) - one.Item.At).Nanos));
 
-    private (StoryHealth Health, int Tolerance) ReportAt(Duration time)
+    private static Duration? HealthyFrom(StoryReport[] reports)
     {
-        (_, StoryHealth health, int tolerance) = _reports.FindLast(report => report.At <= time + Script.LookEvery);
-        return (health, tolerance);
+        int from = Array.FindLastIndex(reports, static report => report.Health != StoryHealth.Healthy) + 1;
+        return from < reports.Length ? reports[from].At : null;
+    }
+
+    private void Look()
+    {
+        int? leader = _stage.Leader;
+        _leaders.Look(leader);
+        if (_stage.AreVotesCommitted && _stage.Votes is { } votes)
+        {
+            _members.Look(votes);
+        }
+
+        _health.Look(leader);
+        _writes.Look(leader);
+    }
+
+    private void Did(int server, string does)
+    {
+        if (does is "is asked to stop" or "starts")
+        {
+            _leaders.Heard(server, does is "starts" ? "has restarted" : "is shutting down");
+        }
+
+        // The story already mentions a requested stop and a planned restart.
+        bool isKnown = _isQuiet || does is "stops" || does.StartsWith("receives request", StringComparison.Ordinal)
+            || (does is "starts" && _restarting.Remove(server, out Duration until) && _stage.SinceStart <= until);
+        string deed = Rename(WorldWords.OfDeed(does), _stage.NameOf);
+        if (!isKnown && server < _stage.ServerCount)
+        {
+            _notes.Add(StoryEventKind.Action, $"{Who} {deed}", server);
+        }
+        else if (!isKnown)
+        {
+            _notes.Add(StoryEventKind.Action, $"another process {deed}");
+        }
+    }
+
+    // Finds out whether the cluster survives, and returns the result including that time.
+    private SimulationResult Conclude(SimulationResult result, Duration end)
+    {
+        StoryMember[] voters = Array.FindAll(_members.All, static member => member.IsVoter);
+        bool isWiped = voters.Count(member => _stage.IsWiped(member.Number, member.Entry)) * 2 > voters.Length;
+        try
+        {
+            if (result.Violation is null)
+            {
+                _writes.End();
+            }
+        }
+        catch (SimulationFailedException failed)
+        {
+            result = failed.Result ?? result;
+        }
+
+        // No rule of Raft holds if a majority loses its disks, so a violation is then no bug.
+        if (result.Violation is { } violation)
+        {
+            _writes.Abort(end);
+            _hasLostData |= isWiped;
+            StoryEvent found = isWiped
+                ? _notes.Make(StoryEventKind.DataLost, "committed data is lost, because most voters were wiped")
+                : _notes.Make(StoryEventKind.Violation,
+                    $"a checker found a violation, which is a bug: {violation.Checker}: {violation.Explanation}");
+            _notes.Add(found with { At = end });
+        }
+
+        return result;
+    }
+
+    private (string Name, Trouble Trouble)[] Troubled(int? leader, IEnumerable<StoryMember> members) =>
+    [
+        .. members.Select(member => (_stage.NameOf(member.Number), Trouble: _members.TroubleOf(member, leader)))
+            .Where(static one => one.Trouble != Trouble.None),
+    ];
+
+    private string Describe(int? leader)
+    {
+        List<string> parts = [leader is int server ? $"{_stage.NameOf(server)} is the leader" : "there is no leader"];
+        foreach (IGrouping<bool, StoryMember> group in _members.All.GroupBy(static member => member.IsVoter)
+            .OrderBy(static group => !group.Key))
+        {
+            string[] names = [.. group.Select(member => _stage.NameOf(member.Number))];
+            string kind = $"{(group.Key ? "voter" : "non-voter")}{(names.Length == 1 ? "" : "s")}";
+            string troubles = Troubles.Describe(Troubled(leader, group));
+            parts.Add(string.Create(CultureInfo.InvariantCulture,
+                $"{names.Length} {kind}: {Join(names)}{(troubles.Length > 0 ? ", of which " : "")}{troubles}"));
+        }
+
+        return string.Join("; ", parts);
     }
 }

@@ -9,13 +9,22 @@ internal static class StoryText
     /// <summary>The place of the servers in a sentence.</summary>
     public const string Who = "{who}";
 
+    /// <summary>The ending of a second verb, which it has only for a single server.</summary>
+    public const string Singular = "{s}";
+
     /// <summary>Names as a list in a sentence.</summary>
     public static string Join(IReadOnlyList<string> names) => names.Count < 2
         ? string.Concat(names)
         : $"{string.Join(", ", names.Take(names.Count - 1))} and {names[^1]}";
 
-    /// <summary>A sentence about some servers, with a full stop.</summary>
-    public static string Sentence(string form, IReadOnlyList<string> names)
+    /// <summary>A sentence about some servers, with a full stop. One that says "it" is repeated for each server.</summary>
+    public static string Sentence(string form, IReadOnlyList<string> names) =>
+        names.Count > 1 && form.Contains(Who, StringComparison.Ordinal) && form.Split(' ').Any(static word => word is "it" or "its")
+            ? string.Join(' ', names.Select(name => Sentence(form, [name])))
+            : Clause(char.ToUpperInvariant(form[0]) + form[1..], names) + ".";
+
+    /// <summary>A part of a sentence about some servers, whose verbs agree with their number.</summary>
+    public static string Clause(string form, IReadOnlyList<string> names)
     {
         string text = form;
         const string Subject = Who + " ";
@@ -25,9 +34,8 @@ internal static class StoryText
             text = Subject + Plural(words[0]) + (words.Length > 1 ? " " + words[1] : "");
         }
 
-        text = text.Replace(Who, Join(names), StringComparison.Ordinal);
-        bool isName = form.StartsWith('{') || (form.Length > 1 && form[0] == 's' && char.IsAsciiDigit(form[1]));
-        return (isName ? text : char.ToUpperInvariant(text[0]) + text[1..]) + ".";
+        return text.Replace(Singular, names.Count > 1 ? "" : "s", StringComparison.Ordinal)
+            .Replace(Who, Join(names), StringComparison.Ordinal);
     }
 
     /// <summary>Puts the names of servers in place of s0, s1 and so on.</summary>

@@ -122,7 +122,13 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         }
 
         Draw draw = _draw.At(_count);
-        if (Choose(draw) is int server && world.Begins(Decision.Request(_count)))
+        int? chosen = Choose(draw);
+        if (world.Stage?.Teller is { } teller && !draw.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        {
+            teller.WriteSent(chosen);
+        }
+
+        if (chosen is int server && world.Begins(Decision.Request(_count)))
         {
             if (draw.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
             {

@@ -42,6 +42,6 @@ public sealed class QuickStoryTests
         Assert.Contains(Checker, SimScenario.Parse($"{line}\nfor 2s").TellUnless(null, 1).Result.Judged);
 
     private static string Figures(RunStory story) =>
-        $"{story.Course} {story.Leaderless} {story.OnTheBrink} {story.HealthyFrom} {story.Standstill} {story.StartedAt} "
+        $"{StoryCourse.Of(story)} {story.Leaderless} {story.OnTheBrink} {story.HealthyFrom} {story.Standstill} {story.StartedAt} "
         + $"{story.Result.Events} {story.Result.Committed} {story.Result.Elections} {story.Result.Times}";
 }

@@ -1,0 +1,172 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation.Scenarios;
+using static RaftSim.Simulation.Stories.StoryText;
+
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>Follows the health that the cluster reports, and notes where it differs from the truth.</summary>
+/// <param name="stage">The cluster.</param>
+/// <param name="notes">Receives the events.</param>
+/// <param name="members">The members.</param>
+internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch members)
+{
+    // Every product needs a few seconds to notice a failure. Only a longer delay is worth a sentence.
+    private static readonly Duration _hiddenMax = Duration.Seconds(10);
+
+    private readonly List<StoryReport> _reports = [];
+    private readonly SortedDictionary<ServerId, string> _reasons = [];
+    private readonly SortedDictionary<int, Trouble> _hidden = [];
+    private AutopilotState? _state;
+    private StoryHealth _lastOfLeader;
+    private bool _isOnBrink;
+
+    /// <summary>Every change of the report.</summary>
+    public IReadOnlyList<StoryReport> Reports => _reports;
+
+    /// <summary>The last trouble of each server that was in trouble while it was reported as healthy.</summary>
+    public IReadOnlyDictionary<int, Trouble> Hidden => _hidden;
+
+    /// <summary>Remembers why a leader's autopilot regards a server as unhealthy.</summary>
+    public void Raised(in ServerEvent raised)
+    {
+        int colon = raised.Text.IndexOf(": ", StringComparison.Ordinal);
+        _reasons[raised.Subject] = colon < 0 ? "" : raised.Text[colon..];
+    }
+
+    /// <summary>Notes what has changed since the last look.</summary>
+    public void Look(int? leader)
+    {
+        int before = notes.Events.Count;
+        AutopilotState? state = stage.Health;
+        bool isNew = state is not null && !ReferenceEquals(state, _state);
+        _state = state;
+        foreach (StoryMember member in members.All)
+        {
+            Trouble trouble = members.TroubleOf(member, leader);
+            if (isNew && state!.Find(member.Entry.Id) is { } listed)
+            {
+                LookAt(member, listed);
+            }
+
+            if (!member.HasFailed && (trouble != Trouble.None || member.IsHealthy == false))
+            {
+                LookForFailure(member);
+            }
+
+            LookForHiddenTrouble(member, state is not null && member.IsHealthy == true ? trouble : Trouble.None);
+        }
+
+        // Before its first check, a leader answers that the cluster is unhealthy.
+        StoryHealth health = state is { Healthy: true } ? StoryHealth.Healthy : StoryHealth.Unhealthy;
+        StoryReport report = new(stage.SinceStart, leader is null ? StoryHealth.NoLeader : health, state?.FailureTolerance ?? 0);
+        if (_reports.Count == 0 || (_reports[^1].Health, _reports[^1].Tolerance) != (report.Health, report.Tolerance))
+        {
+            Explain(report.Health, state, notes.Events.Skip(before));
+            _reports.Add(report);
+        }
+
+        if (leader is int server)
+        {
+            _lastOfLeader = health;
+            LookForBrink(server, report);
+        }
+    }
+
+    private void LookAt(StoryMember member, AutopilotServerState listed)
+    {
+        bool isHealthy = listed.Health.Healthy;
+        if (isHealthy == member.IsHealthy)
+        {
+            return;
+        }
+
+        member.IsHealthy = isHealthy;
+        if (isHealthy)
+        {
+            if (member.WasHealthy || member.HasFailed)
+            {
+                notes.Add(StoryEventKind.HealthyAgain, $"{Who} is healthy again", member.Number);
+            }
+
+            (member.WasHealthy, member.HasFailed) = (true, false);
+        }
+        else if (member.WasHealthy)
+        {
+            notes.Add(StoryEventKind.Unhealthy, WhyUnhealthy(member, listed), member.Number);
+        }
+        else
+        {
+            notes.Add(StoryEventKind.Remark, $"{Who} is not healthy yet", member.Number, " not yet");
+        }
+    }
+
+    // A new leader that has not heard from a server does not know yet whether the server has failed.
+    private string WhyUnhealthy(StoryMember member, AutopilotServerState listed)
+    {
+        if (listed.Server.NodeStatus is NodeStatus.Failed or NodeStatus.Left)
+        {
+            return !member.HasFailed && stage.IsListedAsFailed(member.Number) ? "" : $"{Who} is reported as unhealthy";
+        }
+
+        string reason = _reasons.GetValueOrDefault(member.Entry.Id, "");
+        return reason is ": it has not reported yet" or ": never contacted by the leader"
+            ? $"{Who} does not respond"
+            : $"{Who} is unhealthy{reason}";
+    }
+
+    private void LookForFailure(StoryMember member)
+    {
+        if (stage.IsListedAsFailed(member.Number))
+        {
+            member.HasFailed = true;
+            string form = member.IsHealthy == false ? $"{Who} is reported as failed" : $"gossip marks {Who} as failed";
+            notes.Add(StoryEventKind.Failed, form, member.Number);
+        }
+    }
+
+    private void LookForHiddenTrouble(StoryMember member, Trouble trouble)
+    {
+        member.HiddenFor = trouble == Trouble.None ? Duration.Zero : member.HiddenFor + Script.LookEvery;
+        if (trouble != Trouble.None)
+        {
+            _hidden[member.Number] = trouble;
+        }
+
+        if (member.HiddenFor == _hiddenMax)
+        {
+            notes.Add(StoryEventKind.LooksHealthy, $"{Who} {trouble.Words()}, but still look{Singular} healthy", member.Number);
+        }
+    }
+
+    // The reported health never changes without a sentence about it.
+    private void Explain(StoryHealth health, AutopilotState? state, IEnumerable<StoryEvent> now)
+    {
+        if (health == _lastOfLeader || health == StoryHealth.NoLeader)
+        {
+            return;
+        }
+
+        if (state is null)
+        {
+            notes.Add(StoryEventKind.Remark, "the cluster is reported as unhealthy until the first health check", -1, " new");
+        }
+        else if (health == StoryHealth.Healthy && !now.Any(static one => one.Kind == StoryEventKind.HealthyAgain))
+        {
+            string servers = members.Removed.Count > 0 ? "the remaining servers" : "all servers";
+            notes.Add(StoryEventKind.Remark, $"{servers} are reported as healthy", -1, " healthy");
+        }
+    }
+
+    // A tolerance of 0 alone is not enough: a voter that is merely slow, or was not checked yet, would still vote.
+    private void LookForBrink(int leader, StoryReport report)
+    {
+        int spare = report.Tolerance == 0 || _isOnBrink ? members.SpareOf(leader) : 1;
+        if (spare == 0 && !_isOnBrink)
+        {
+            notes.Add(StoryEventKind.Brink, "one more failure would stop the cluster");
+        }
+
+        _isOnBrink = spare == 0 || (spare < 0 && _isOnBrink);
+    }
+}

@@ -1,0 +1,33 @@
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>The events of one run so far. Lines, verdict and summary are all made from them.</summary>
+/// <param name="stage">The cluster.</param>
+internal sealed class StoryNotes(Stage stage)
+{
+    private readonly List<StoryEvent> _events = [];
+
+    /// <summary>The events, in the order in which they were noted.</summary>
+    public IReadOnlyList<StoryEvent> Events => _events;
+
+    /// <summary>Whether events are noted: between the start and the end of the scenario's clock.</summary>
+    public bool IsOpen { get; set; }
+
+    /// <summary>Returns an event that happens now.</summary>
+    public StoryEvent Make(StoryEventKind kind, string form, int server = -1, string detail = "") =>
+        new(stage.SinceStart, form, server, kind == StoryEventKind.Action ? "" : $"{kind}{detail}") { Kind = kind };
+
+    /// <summary>Notes an event that happens now.</summary>
+    public void Add(StoryEventKind kind, string form, int server = -1, string detail = "") =>
+        Add(Make(kind, form, server, detail));
+
+    /// <summary>Notes an event.</summary>
+    public void Add(StoryEvent happened)
+    {
+        if (IsOpen)
+        {
+            _events.Add(happened);
+        }
+    }
+}

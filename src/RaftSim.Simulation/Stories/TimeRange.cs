@@ -1,0 +1,20 @@
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>A time as it varies over many runs.</summary>
+/// <param name="Earliest">The lowest value.</param>
+/// <param name="Median">The median.</param>
+/// <param name="Latest">The highest value.</param>
+internal readonly record struct TimeRange(Duration Earliest, Duration Median, Duration Latest)
+{
+    /// <summary>Returns the range of at least one time.</summary>
+    public static TimeRange Of(IEnumerable<Duration> times)
+    {
+        Duration[] sorted = [.. times.Order()];
+        return new(sorted[0], sorted[sorted.Length / 2], sorted[^1]);
+    }
+
+    /// <summary>Returns "38s to 47s", or a single time if both are rounded to the same.</summary>
+    public override string ToString() => RunStory.Round(Earliest) == RunStory.Round(Latest)
+        ? RunStory.Round(Latest).ToString()
+        : $"{RunStory.Round(Earliest)} to {RunStory.Round(Latest)}";
+}

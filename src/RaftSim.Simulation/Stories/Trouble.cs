@@ -1,0 +1,57 @@
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>What is really wrong with a server, whatever the cluster reports. The worst comes first.</summary>
+internal enum Trouble : byte
+{
+    /// <summary>Nothing.</summary>
+    None,
+
+    /// <summary>The disk with which it became a member was wiped.</summary>
+    Wiped,
+
+    /// <summary>Its process does not run.</summary>
+    Down,
+
+    /// <summary>Its process is paused.</summary>
+    Paused,
+
+    /// <summary>Messages to or from the leader are lost.</summary>
+    CutOff,
+
+    /// <summary>Its disk does not respond.</summary>
+    StalledDisk,
+
+    /// <summary>Its disk is full.</summary>
+    FullDisk,
+
+    /// <summary>Its disk is slow.</summary>
+    SlowDisk,
+}
+
+/// <summary>Describes troubles.</summary>
+internal static class Troubles
+{
+    /// <summary>Returns what a sentence says after the name of a server with this trouble.</summary>
+    public static string Words(this Trouble trouble) => trouble switch
+    {
+        Trouble.Wiped => "has lost all data",
+        Trouble.Down => "is down",
+        Trouble.Paused => "is paused",
+        Trouble.CutOff => "is cut off from the leader",
+        Trouble.StalledDisk => "has a stalled disk",
+        Trouble.FullDisk => "has a full disk",
+        _ => "has a slow disk",
+    };
+
+    /// <summary>Returns whether a server with this trouble answers the leader.</summary>
+    public static bool Answers(this Trouble trouble) => trouble is Trouble.None or > Trouble.CutOff;
+
+    /// <summary>Returns a clause such as "s1 and s2 are down and s0 has a full disk"; empty if none is in trouble.</summary>
+    public static string Describe(IEnumerable<(string Name, Trouble Trouble)> servers) => StoryText.Join(
+    [
+        .. servers.Where(static one => one.Trouble != Trouble.None).GroupBy(static one => one.Trouble)
+            .OrderBy(static group => group.Key)
+            .Select(static group =>
+                StoryText.Clause($"{StoryText.Who} {group.Key.Words()}", [.. group.Select(static one => one.Name)])),
+    ]);
+}

@@ -1,0 +1,32 @@
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>Rewords the terse lines of a trace for a story. Servers are still named by their numbers, as s0.</summary>
+internal static class WorldWords
+{
+    /// <summary>Returns a text of a server without the region in its names.</summary>
+    public static string OfServer(string text) => text.Replace(".global", "", StringComparison.Ordinal);
+
+    /// <summary>Rewords what a server does, without its name.</summary>
+    public static string OfDeed(string does) => does.Split(' ') switch
+    {
+        ["is", "asked", "to", "stop"] => "stops",
+        ["crashes;", ..] => "crashes",
+        ["moves", "to", ..] => "moves to another address",
+        ["has", "a", "disk", "that", "takes", "1", ..] => "has a disk of normal speed again",
+        ["will", "have", "the", "fault", nameof(SimDiskFault.SyncFailure), ..] => "will fail to sync its disk",
+        _ => does,
+    };
+
+    /// <summary>Rewords a line that is not about a single server. The result never starts with a name.</summary>
+    public static string OfNetwork(string what) => what.Split(' ') switch
+    {
+        [string one, "and", string other, "cannot", ..] => $"the link between {one} and {other} is cut",
+        [string one, "and", string other, "can", ..] => $"the link between {one} and {other} works again",
+        ["link", string link, .. string[] rest] =>
+            $"the link from {link.Replace(">", " to ", StringComparison.Ordinal)} {string.Join(' ', rest)}",
+        ["network", "splits:", .. string[] side, "on", "one", "side"] =>
+            $"the network splits, with {StoryText.Join(side)} on one side",
+        ["network" or "connection" or "links", ..] => $"the {what}",
+        _ => what,
+    };
+}

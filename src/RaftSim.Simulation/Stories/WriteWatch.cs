@@ -1,0 +1,132 @@
+using System.Globalization;
+using System.Text;
+using RaftSim.Server;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>
+/// Measures for how long writes stop. An outage begins when a caller tries a write or the leader is lost, and ends when a leader
+/// next commits anything.
+/// </summary>
+/// <param name="stage">The cluster.</param>
+/// <param name="notes">Receives the events.</param>
+internal sealed class WriteWatch(Stage stage, StoryNotes notes)
+{
+    // Writes that were under way at the end may still complete, although no later one will.
+    private const int CommitsToSurvive = 3;
+
+    private static readonly Duration _noticeable = Duration.Seconds(1);
+
+    private Duration? _since;
+    private LogIndex _committed;
+
+    /// <summary>The longest outage; zero if every write completed before the next look.</summary>
+    public Duration Longest { get; private set; }
+
+    /// <summary>When writes stopped for good; null if they did not.</summary>
+    public Duration? LostAt { get; private set; }
+
+    /// <summary>How long after the end the writes that waited then completed; null if none waited for long, or in vain.</summary>
+    public Duration? ResumedAfterEnd { get; private set; }
+
+    /// <summary>Notes that a caller tries a write.</summary>
+    public void Sent()
+    {
+        Look(stage.Leader);
+        _since ??= stage.SinceStart;
+    }
+
+    /// <summary>Notes what has changed since the last look.</summary>
+    public void Look(int? leader)
+    {
+        if (leader is null)
+        {
+            _since ??= stage.SinceStart;
+        }
+        else if (stage.Committed > _committed && _since is { } since)
+        {
+            _since = null;
+            Note(since, stage.SinceStart, hasEnded: true);
+        }
+
+        _committed = stage.Committed;
+    }
+
+    /// <summary>Handles the end of a run that cannot go on.</summary>
+    public void Abort(Duration end)
+    {
+        if (_since is { } since)
+        {
+            Note(since, end, hasEnded: false);
+        }
+    }
+
+    /// <summary>
+    /// Handles the end of the run. The run goes on unseen until writes complete, so that an election in progress is not taken
+    /// for a loss, nor a leader without a majority for survival.
+    /// </summary>
+    public void End()
+    {
+        Duration end = stage.SinceStart;
+        bool isLeaderless = stage.Leader is null;
+        Duration? resumed = AwaitCommits(end + Duration.Seconds(10) + (stage.ElectionTimeout * 10));
+        Duration since = _since ?? end;
+        if (resumed is not { } at)
+        {
+            LostAt = since;
+            Note(since, end, hasEnded: false);
+        }
+        else if (isLeaderless || at - since >= _noticeable)
+        {
+            ResumedAfterEnd = at - end;
+            Note(since, at, hasEnded: false);
+        }
+    }
+
+    // Returns the time of the first commit; null unless there are enough of them before the limit.
+    private Duration? AwaitCommits(Duration limit)
+    {
+        Duration? first = null;
+        stage.RunFor(Duration.Zero);
+        for (int commits = 0, probe = 0; commits < CommitsToSurvive; probe++)
+        {
+            if (stage.SinceStart >= limit)
+            {
+                return null;
+            }
+
+            if (stage.Leader is int leader)
+            {
+                string command = string.Create(CultureInfo.InvariantCulture, $"after the end {probe}");
+                stage.Request(leader, new ProposeRequest(Encoding.UTF8.GetBytes(command)));
+            }
+
+            _committed = stage.Committed;
+            stage.RunFor(Script.LookEvery);
+            if (stage.Committed > _committed && stage.Leader is not null)
+            {
+                first ??= stage.SinceStart;
+                commits++;
+            }
+        }
+
+        return first;
+    }
+
+    private void Note(Duration since, Duration until, bool hasEnded)
+    {
+        Duration wait = until - since;
+        Longest = wait > Longest && wait >= Script.LookEvery ? wait : Longest;
+        if (wait < _noticeable && LostAt is null)
+        {
+            return;
+        }
+
+        notes.Add(notes.Make(StoryEventKind.WritesStop, "writes stop") with { At = since });
+        if (hasEnded)
+        {
+            notes.Add(notes.Make(StoryEventKind.WritesResume, $"writes resume after {RunStory.Round(wait)}") with { Wait = wait });
+        }
+    }
+}
