@@ -63,6 +63,28 @@ public sealed class WhatIfCommandTests : IDisposable
         JsonElement line = answer.RootElement.GetProperty("Worst").GetProperty("Lines")[0];
         Assert.Equal("10s", line.GetProperty("At").GetString());
         Assert.Equal(JsonValueKind.Number, line.GetProperty("FailureTolerance").ValueKind);
+        Assert.Equal(3, answer.RootElement.GetProperty("SurvivedRuns").GetInt32());
+        JsonElement end = answer.RootElement.GetProperty("Usual").GetProperty("Lines").EnumerateArray().Last();
+        Assert.Equal("1m0s", end.GetProperty("Range").GetProperty("Max").GetString());
+    }
+
+    // Goal: the model of Nomad has no timeline, so its page is the report.
+    [Fact]
+    public async Task The_page_for_Nomad_is_a_report()
+    {
+        string text = await SucceedAsync("what-if --product nomad --kill 2 --duration 20s --seeds 1..2 --html p.html");
+        Assert.Contains("\nProduct: Nomad\n", text, StringComparison.Ordinal);
+        Assert.Matches(
+            "(?s)The cluster is lost.* are killed.*Run 2 more servers",
+            await File.ReadAllTextAsync(Path.Combine(_folder.Path, "p.html")));
+    }
+
+    // Goal: a long story has every step.
+    [Fact]
+    public async Task No_part_of_a_story_is_hidden()
+    {
+        string usual = (await SucceedAsync("what-if --rolling reboot --product nomad --seeds 1..2")).Split("\nThe worst of")[0];
+        Assert.All((string[])["s0", "s1", "s2"], name => Assert.Matches($"(?s){name} stops.*{name} starts", usual));
     }
 
     // Goal: an expectation that is not met in some run ends the command with 1, and the answer says which.
@@ -116,6 +138,17 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("--duration 5s", "--stop 1: must not be after the end, which is at 5s")]
     [InlineData("--seed 1 --seeds 1..2", "--seed 1: cannot be used with --seeds 1..2")]
     [InlineData("--seeds 2..1", "--seeds 2..1: must be A..B, two whole numbers, the smaller one first, and at most 100000 seeds")]
+    [InlineData("--product consul", "--product consul: must be one of raftsim, nomad, nomad-enterprise")]
+    [InlineData("--timing raft_multiplier=5", "--timing raft_multiplier=5: 'raft_multiplier=5' is not a timing setting")]
+    [InlineData("--delay s1=far", "--delay s1=far: 'far' must be a time from 0ms to ")]
+    [InlineData("--kill s1#2", "--kill s1#2: must be one line, without #")]
+    [InlineData("--more-servers 0", "--more-servers 0: must be a whole number from 1 to 997")]
+    [InlineData("--rolling stones", "--rolling stones: must be reboot or replace")]
+    [InlineData("--spacing 0s", "--spacing 0s: must be a time above 0, such as 30s")]
+    [InlineData("--stop 2 --one-at-a-time --spacing 8760h", "--spacing 8760h: for ")]
+    [InlineData("--one-at-a-time", "--one-at-a-time: needs the time between two servers, such as --spacing 1m")]
+    [InlineData("--check-up --kill 1", "--check-up: asks its own questions, so it cannot be used with --kill")]
+    [InlineData("lose-a-zone --check-up", "--check-up: lose-a-zone must describe only a cluster")]
     [InlineData("--html no/such/folder/p.html", "--html no/such/folder/p.html: ")]
     [InlineData("--from 127.0.0.1:4646", "--from \"127.0.0.1:4646\": must be a URL such as http://127.0.0.1:4646")]
     public async Task Invalid_input_is_reported_in_one_line(string arguments, string line)

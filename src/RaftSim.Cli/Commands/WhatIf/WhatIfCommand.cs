@@ -1,100 +1,46 @@
 using System.CommandLine;
-using System.CommandLine.Completions;
-using System.Globalization;
-using RaftSim.Cli.Syntax;
-using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary><c>raftsim what-if</c>: asks the simulator what would happen, and prints it as a story.</summary>
-internal static class WhatIfCommand
+/// <summary><c>raftsim what-if</c>: asks the simulator what would happen, and prints a verdict, a story and advice.</summary>
+internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 {
-    private const int RunsMax = 100_000;
+    private readonly string? _page = parsed.GetValue(WhatIfOptions.Html);
 
-    private static readonly Argument<string?> _question = new("question")
-    {
-        Description = "A file with the question, or the name of an example. docs/WHAT_IF.md describes the language.",
-        HelpName = "FILE|NAME",
-        Arity = ArgumentArity.ZeroOrOne,
-    };
-
-    private static readonly Option<bool> _list = ApiOptions.Flag("list", "Lists the examples.");
-
-    private static readonly Option<string?> _from = ApiOptions.Value("from", "URL",
-        "Simulates a copy of a running RaftSim or Nomad cluster: reads its servers, voters, zones, versions and settings from "
-            + "the HTTP address of any server, and changes nothing there.");
-
-    private static readonly Option<string?> _servers = ApiOptions.Value("servers", "N", "How many servers. Default: 3.");
-
-    private static readonly Option<string?> _zones = ApiOptions.Value(
-        "zones", "N", "How many redundancy zones the servers are spread over. Default: none.");
-
-    private static readonly Option<string?> _stop = ApiOptions.Value("stop", "WHO",
-        "The servers that stop at 10s: a number of randomly chosen servers, leader, any-zone, or names separated by commas. "
-            + "Default: 1, if nothing else happens.");
-
-    private static readonly Option<string?> _isolate = ApiOptions.Value(
-        "isolate", "WHO", "The servers that are cut off from the others at 10s.");
-
-    private static readonly Option<string?> _restartAfter = ApiOptions.Value(
-        "restart-after", "TIME", "The time after which the stopped and cut-off servers return.");
-
-    private static readonly Option<string?> _upgrade = ApiOptions.Value("upgrade", "WHO",
-        "The servers that are upgraded in place one after the other, starting at 10s.");
-
-    private static readonly Option<string?> _add = ApiOptions.Value("add", "N", "How many new servers join at 20s.");
-
-    private static readonly Option<string?> _newVersion = ApiOptions.Value("new-version", "VERSION",
-        "The version of upgraded servers, by default a newer one, and of new servers, by default the old one.");
-
-    private static readonly Option<string?> _duration = ApiOptions.Value(
-        "duration", "TIME", "How long each run lasts. Default: 60s.");
-
-    private static readonly Option<string?> _seeds = ApiOptions.Value("seeds", "A..B", "The seeds to run. Default: 1..200.");
-
-    private static readonly Option<string?> _seed = ApiOptions.Value("seed", "N",
-        "Runs only this seed, and prints all its events.");
-
-    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
-
-    private static readonly Option<string?> _html = ApiOptions.Value(
-        "html", "FILE", "Writes a page that shows the worst run on a timeline.");
-
-    private static readonly Option<string?> _save = ApiOptions.Value(
-        "save", "FILE", "Writes the question to a file, with the cluster of --from, so that it can be edited and run again.");
+    // Null with --json, which prints nothing until the end.
+    private readonly WhatIfReport? _report =
+        parsed.GetValue(WhatIfOptions.Json) ? null : new(ApiOptions.ShowInColour(parsed, terminal));
 
     /// <summary>Makes it.</summary>
     public static Command Create(Terminal terminal)
     {
         Command command = new("what-if", "Shows what would happen to a cluster if servers failed or settings changed.\n\n"
-            + "Runs the question in the simulator with 200 seeds, and reports the most common outcome and the worst one.\n\n"
+            + "Runs the question in the simulator with 200 seeds. Reports whether the cluster survives, the most common outcome "
+            + "and the worst one. If the cluster is lost or an expectation fails, tries remedies and prints those that work. "
+            + "Ctrl+C prints the answer of the runs so far.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"
-            + "  raftsim what-if lose-a-zone\n"
-            + "  raftsim what-if --from http://127.0.0.1:4646 --stop leader")
+            + "  raftsim what-if lose-two-servers --product nomad\n"
+            + "  raftsim what-if --from http://127.0.0.1:4646 --stop leader\n"
+            + "  raftsim what-if --from http://127.0.0.1:4646 --html check-up.html")
         {
-            _question, _list, _from, _servers, _zones, _stop, _isolate, _restartAfter, _upgrade, _add, _newVersion, _duration,
-            _seeds, _seed, _json, _html, _save,
+            WhatIfOptions.Question,
         };
-        if (_question.CompletionSources.Count == 0)
-        {
-            _question.CompletionSources.Add(static _ => WhatIfExamples.Names.Select(static name => new CompletionItem(name)));
-        }
-
-        foreach ((_, Option<string?> option) in AutopilotConfigCommands.Options)
+        foreach (Option option in WhatIfOptions.All)
         {
             command.Add(option);
         }
 
         ApiOptions.AddAccessTo(command);
-        command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
+        command.SetAction((parsed, cancellation) => new WhatIfCommand(parsed, terminal).RunAsync(cancellation));
         return command;
     }
 
-    private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    private async Task<int> RunAsync(CancellationToken cancellation)
     {
-        if (parsed.GetValue(_list))
+        if (parsed.GetValue(WhatIfOptions.List))
         {
             string[][] rows = [.. WhatIfExamples.Names.Select(static name =>
                 (string[])[name, new WhatIfQuestion(name, WhatIfExamples.Read(name)).Title])];
@@ -102,177 +48,145 @@ internal static class WhatIfCommand
             return 0;
         }
 
-        (ulong first, int count) = ReadSeeds(parsed);
-        WhatIfQuestion question = Ask(parsed, terminal);
-        SimScenario? cluster = null;
-        if (parsed.GetValue(_from) is { } address)
+        (WhatIfArguments arguments, bool isCheckUp) = Complete(WhatIfArguments.Of(parsed));
+        _ = SeedList.Of(arguments);
+        WhatIfSubject subject = await ReadAsync(arguments, cancellation);
+        AskedQuestion question = subject.Ask(arguments);
+        if (question.HasEvents == isCheckUp)
         {
-            using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
-            cluster = (await WhatIfCluster.ReadAsync(client, cancellation)).Cluster;
+            throw new UsageException(isCheckUp
+                ? $"--check-up: {subject.Source} must describe only a cluster, without events or 'expect' lines"
+                : $"{subject.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
         }
 
-        SimScenario scenario = question.Read(cluster);
-        RequireEvents(scenario, parsed.GetValue(_question));
-        if (parsed.GetValue(_save) is { } file)
+        TimelinePage.Require(_page, terminal);
+        Save(subject, question);
+        _report?.Print(subject);
+        WhatIfRuns runs = new(ApiOptions.Show(parsed, terminal));
+        string? error = isCheckUp ? Examine(subject, question, runs) : Answer(subject, question, runs);
+        return error is null ? 0 : throw new UsageException(error);
+    }
+
+    // Decides between a question and the check-up, and writes out the default of either.
+    private static (WhatIfArguments, bool IsCheckUp) Complete(WhatIfArguments arguments)
+    {
+        bool hasEvent = WhatIfOptions.Events.Any(option => arguments.ValueOf(option) is not null);
+        Option? asking = WhatIfOptions.Events.Append(WhatIfOptions.RestartAfter)
+            .FirstOrDefault(option => arguments.ValueOf(option) is not null);
+        bool isCheckUp = arguments.Has(WhatIfOptions.CheckUp)
+            || (arguments.Question is null && asking is null && arguments.ValueOf(WhatIfOptions.From) is not null);
+        if (!isCheckUp)
         {
-            OptionFile.Use("--save", file, terminal.Folder, path =>
-            {
-                string lines = scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
-                File.WriteAllText(path, $"# {question.Title}\nsettled\n{lines}");
-                return true;
-            });
+            return (hasEvent || arguments.Question is not null ? arguments : arguments.With(WhatIfOptions.Stop, "1"), false);
         }
 
-        using TimelinePage? page = TimelinePage.Open(parsed.GetValue(_html), terminal);
-        WhatIfAnswer stories = new(WhatIfRuns.Run(scenario, first, count, ApiOptions.Show(parsed, terminal)));
-        WhatIfReport report = new(question.Title, stories, seed => Replay(parsed, seed));
-        if (parsed.GetValue(_json))
+        if (asking is not null)
         {
-            report.PrintJson(terminal.Out);
-        }
-        else
-        {
-            report.Print(ApiOptions.ShowInColour(parsed, terminal));
+            throw new UsageException($"--check-up: asks its own questions, so it cannot be used with {asking.Name}");
         }
 
-        if (page is not null)
+        bool hasSeeds = (arguments.ValueOf(WhatIfOptions.Seed) ?? arguments.ValueOf(WhatIfOptions.Seeds)) is not null;
+        arguments = arguments.Without(WhatIfOptions.CheckUp);
+        return (hasSeeds ? arguments : arguments.With(WhatIfOptions.Seeds, SeedList.OfCheckUp), true);
+    }
+
+    private async Task<WhatIfSubject> ReadAsync(WhatIfArguments arguments, CancellationToken cancellation)
+    {
+        WhatIfSubject subject = WhatIfSubject.Open(arguments.Question, terminal);
+        if (arguments.ValueOf(WhatIfOptions.From) is not { } address)
         {
-            RunStory worst = scenario.Tell(stories.Worst.Seed, page.Watch);
+            return subject;
+        }
+
+        IEnumerable<string> ignored = ((Option[])[WhatIfOptions.Servers, WhatIfOptions.Zones])
+            .Where(option => arguments.ValueOf(option) is not null)
+            .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
+        WhatIfCluster read = await WhatIfCluster.ReadAsync(client, cancellation);
+        return subject with { Cluster = read.Cluster, Found = read.Found, Assumed = [.. read.Assumed, .. ignored] };
+    }
+
+    private void Save(WhatIfSubject subject, AskedQuestion question)
+    {
+        if (parsed.GetValue(WhatIfOptions.Save) is { } file)
+        {
+            string[] comments = [question.Title.Length > 0 ? question.Title : "A cluster", .. subject.Found, .. subject.Assumed];
+            string lines = question.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
+            string head = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
+            Write("--save", file, $"{head}settled\n{lines}");
+        }
+    }
+
+    // Returns the error with which the command ends; null for none.
+    private string? Answer(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs)
+    {
+        if (WhatIfOutcome.Of(question, runs, "") is not { } outcome)
+        {
+            return $"interrupted after 0 of {SeedList.Of(question.Arguments).Length} runs";
+        }
+
+        _report?.Print(outcome);
+        outcome = outcome.Advised(subject, runs);
+        if (_report is null)
+        {
+            terminal.Out.WriteLine(WhatIfJson.Of(subject, outcome));
+        }
+        else if (outcome.Advice is { } advice)
+        {
+            _report.Print(advice, "Advice");
+        }
+
+        WritePage(subject, outcome);
+        int broken = outcome.Answer.FromBest.Count(static story => story.Broken.Count > 0 || story.Result.Violation is not null);
+        return outcome switch
+        {
+            { IsPartial: true } => $"interrupted after {outcome.Answer.Count} of {outcome.Planned} runs",
+            { Advice.IsPartial: true } => "interrupted before all remedies were tried",
+            _ => broken > 0 ? $"{broken} of {outcome.Answer.Count} runs did not go as expected" : null,
+        };
+    }
+
+    private string? Examine(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
+    {
+        CheckUp checkUp = CheckUp.Run(subject, cluster, runs);
+        if (_report is null)
+        {
+            terminal.Out.WriteLine(WhatIfJson.Of(subject, checkUp));
+        }
+
+        _report?.Print(checkUp);
+        if (_page is not null)
+        {
+            Write("--html", _page, WhatIfPage.Of(subject, checkUp));
+        }
+
+        return checkUp switch
+        {
+            { IsPartial: true } => "interrupted before the check-up was complete",
+            { Passes: false } => $"the check-up failed: {string.Join("; ", checkUp.Failures.Select(static one => one.Title))}",
+            _ => null,
+        };
+    }
+
+    // The model of Nomad records no timeline.
+    private void WritePage(WhatIfSubject subject, WhatIfOutcome outcome)
+    {
+        if (_page is not null && outcome.Question.Product != Product.RaftSim)
+        {
+            Write("--html", _page, WhatIfPage.Of(subject, outcome));
+        }
+        else if (_page is not null)
+        {
+            using TimelinePage page = TimelinePage.Open(_page, terminal)!;
+            RunStory worst = outcome.Question.Scenario.Tell(outcome.Answer.Worst.Seed, page.Watch);
             page.Write(worst.Result);
-            terminal.Error.WriteLine(
-                $"--html {parsed.GetValue(_html)}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
+            terminal.Error.WriteLine($"--html {_page}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
         }
-
-        return Conclude(stories, terminal);
     }
 
-    // An empty file would be answered by a story in which nothing happens.
-    private static void RequireEvents(SimScenario scenario, string? file)
+    private void Write(string option, string file, string text) => OptionFile.Use(option, file, terminal.Folder, path =>
     {
-        string text = scenario.ToString();
-        if (!text.Contains("\nat ", StringComparison.Ordinal) && text.Contains("\nfaults none\n", StringComparison.Ordinal))
-        {
-            throw new UsageException($"{file}: contains no events: add a line such as 'at 10s stop any 1'");
-        }
-    }
-
-    private static int Conclude(WhatIfAnswer stories, Terminal terminal)
-    {
-        int broken = stories.FromBest.Count(static story => story.Broken.Count > 0 || story.Result.Violation is not null);
-        if (broken > 0)
-        {
-            terminal.Error.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"error: {broken} of {stories.Count} runs did not go as expected"));
-        }
-
-        return broken > 0 ? 1 : 0;
-    }
-
-    private static WhatIfQuestion Ask(ParseResult parsed, Terminal terminal)
-    {
-        string? named = parsed.GetValue(_question);
-        WhatIfQuestion question = named is null ? new("", "") : Open(named, terminal);
-        question.Add("--servers", parsed.GetValue(_servers), $"servers {parsed.GetValue(_servers)}", "servers");
-        question.Add("--zones", parsed.GetValue(_zones), $"zones {parsed.GetValue(_zones)}", "zones");
-        question.Add("--duration", parsed.GetValue(_duration), $"for {parsed.GetValue(_duration)}", "for");
-        foreach ((string name, Option<string?> option) in AutopilotConfigCommands.Options)
-        {
-            question.Add(option.Name, parsed.GetValue(option), $"autopilot {name}={parsed.GetValue(option)}");
-        }
-
-        string? stop = parsed.GetValue(_stop);
-        string? isolate = parsed.GetValue(_isolate);
-        string? upgrade = parsed.GetValue(_upgrade);
-        string? add = parsed.GetValue(_add);
-        stop = named is null && (stop ?? isolate ?? upgrade ?? add) is null ? "1" : stop;
-        question.Add("--stop", stop, $"at 10s stop {Who(stop)}");
-        question.Add("--isolate", isolate, $"at 10s isolate {Who(isolate)}");
-        string? version = parsed.GetValue(_newVersion);
-        question.Add("--upgrade", upgrade, $"at 10s upgrade {Who(upgrade)} {version ?? "newer"}");
-        question.Add("--add", add, $"at 20s add {add}{(version is null ? "" : $" version {version}")}");
-        AddReturn(question, parsed.GetValue(_restartAfter), isolate is not null);
-        return question;
-    }
-
-    private static void AddReturn(WhatIfQuestion question, string? span, bool isIsolated)
-    {
-        if (span is null)
-        {
-            return;
-        }
-
-        if (!Duration.TryParse(span, out Duration time, out _) || time <= Duration.Zero || time > SimWorld.DurationMax)
-        {
-            throw new UsageException($"--restart-after {span}: must be a time above 0, such as 30s");
-        }
-
-        question.Add("--restart-after", span, $"at {Duration.Seconds(10) + time} restart all");
-        question.Add("--restart-after", isIsolated ? span : null, $"at {Duration.Seconds(10) + time} heal");
-    }
-
-    // A number means any of them.
-    private static string Who(string? who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
-        ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
-        : (who ?? "").Replace(',', ' ');
-
-    private static WhatIfQuestion Open(string named, Terminal terminal)
-    {
-        if (WhatIfExamples.Names.Contains(named, StringComparer.Ordinal) && !File.Exists(Path.Combine(terminal.Folder, named)))
-        {
-            return new(named, WhatIfExamples.Read(named));
-        }
-
-        if (!File.Exists(Path.GetFullPath(named, terminal.Folder)))
-        {
-            string hint = Mistakes.Nearest(named, WhatIfExamples.Names) is { } meant
-                ? $"did you mean \"{meant}\"?"
-                : "--list shows the examples";
-            throw new UsageException($"\"{named}\": no such file or example; {hint}");
-        }
-
-        return new(named, OptionFile.Use("what-if", named, terminal.Folder, File.ReadAllText));
-    }
-
-    private static (ulong First, int Count) ReadSeeds(ParseResult parsed)
-    {
-        string? seed = parsed.GetValue(_seed);
-        string? seeds = parsed.GetValue(_seeds);
-        if (seed is not null && seeds is not null)
-        {
-            throw new UsageException($"--seed {seed}: cannot be used with --seeds {seeds}");
-        }
-
-        string range = seed is not null ? $"{seed}..{seed}" : seeds ?? "1..200";
-        if (!SimulateArguments.TryReadRange(range, out ulong first, out ulong last) || last - first >= RunsMax)
-        {
-            throw new UsageException(seed is not null
-                ? $"--seed {seed}: must be a whole number from 0 to {ulong.MaxValue}"
-                : $"--seeds {seeds}: must be A..B, two whole numbers, the smaller one first, and at most {RunsMax} seeds");
-        }
-
-        return (first, (int)(last - first) + 1);
-    }
-
-    // The same command line for one seed, without secrets.
-    private static string Replay(ParseResult parsed, ulong seed)
-    {
-        string[] left = [_seed.Name, _seeds.Name, _html.Name, _save.Name, _json.Name];
-        List<string> words = [];
-        string[] tokens = [.. parsed.Tokens.Select(static token => token.Value)];
-        for (int i = 0; i < tokens.Length; i++)
-        {
-            if (!left.Contains(tokens[i], StringComparer.Ordinal))
-            {
-                string? option = i > 0 ? tokens[i - 1] : null;
-                string word = option is "--from" ? ApiAddress.Masked(tokens[i]) : tokens[i];
-                words.Add(ThisProgram.Quote(option is ApiOptions.TokenOption ? Output.Secrets.Mask : word));
-            }
-            else if (!string.Equals(tokens[i], _json.Name, StringComparison.Ordinal))
-            {
-                i++;
-            }
-        }
-
-        return ThisProgram.With(string.Create(CultureInfo.InvariantCulture, $"{string.Join(' ', words)} --seed {seed}"));
-    }
+        File.WriteAllText(path, text);
+        return true;
+    });
 }

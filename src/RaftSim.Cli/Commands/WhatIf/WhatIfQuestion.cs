@@ -22,21 +22,22 @@ internal sealed class WhatIfQuestion
         _written = _lines.Count;
     }
 
-    /// <summary>All lines, as they are read.</summary>
-    public string Text => string.Join('\n', _lines.Where(static (line, index) => index > 0 || line.Length > 0)) + "\n";
-
-    /// <summary>The question in a line: the first comment of the text, or else what happens.</summary>
+    /// <summary>The question in a line: the first comment of the text, or else its lines; then the options.</summary>
     public string Title
     {
         get
         {
             string first = _lines.Find(static line => line.Trim().Length > 0)?.Trim() ?? "";
-            return first.StartsWith('#')
-                ? first.TrimStart('#').Trim()
-                : string.Join(
-                    "; ", _lines.Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
+            string comment = first.StartsWith('#') ? first.TrimStart('#').Trim() : "";
+            string lines = string.Join("; ", _lines.Skip(comment.Length > 0 ? _written : 0)
+                .Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
+            return Join(comment, lines);
         }
     }
+
+    /// <summary>Joins two parts of a title, either of which may be empty.</summary>
+    public static string Join(string title, string more) =>
+        title.Length == 0 || more.Length == 0 ? title + more : $"{title.TrimEnd('.')}; {more}";
 
     /// <summary>Adds the line of an option, if it was given.</summary>
     /// <param name="option">The option.</param>
@@ -48,6 +49,11 @@ internal sealed class WhatIfQuestion
         if (value is null)
         {
             return;
+        }
+
+        if (value.ReplaceLineEndings("\n").AsSpan().ContainsAny('\n', '#'))
+        {
+            throw new UsageException($"{option} {value}: must be one line, without #");
         }
 
         for (int i = 0; replaces is not null && i < _written; i++)

@@ -1,62 +1,84 @@
-using System.Globalization;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Stories;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Runs a question under many seeds, on every core, and says how far it is.</summary>
-internal static class WhatIfRuns
+/// <summary>Runs questions under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
+internal sealed class WhatIfRuns(Terminal terminal)
 {
     private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _tellEvery = TimeSpan.FromSeconds(5);
 
-    /// <summary>The stories, in the order of the seeds. After a Ctrl+C <see cref="UsageException"/> is thrown.</summary>
-    public static RunStory[] Run(SimScenario question, ulong first, int count, Terminal terminal)
+    private readonly CancellationToken _interruption = terminal.CatchInterruption();
+    private long _toldAt = terminal.Time.GetTimestamp();
+
+    /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>Returns the stories of the runs that were completed, in the order of the seeds.</summary>
+    /// <param name="question">The question.</param>
+    /// <param name="seeds">The seeds. They are started in this order.</param>
+    /// <param name="label">What is being run; empty for the question itself.</param>
+    /// <param name="endsAtFailure">Whether the first run that fails ends the others.</param>
+    public RunStory[] Run(SimScenario question, IReadOnlyList<ulong> seeds, string label, bool endsAtFailure = false)
     {
-        RunStory[] stories = new RunStory[count];
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
+        RunStory?[] stories = new RunStory?[seeds.Count];
+        int started = 0;
         int done = 0;
-        CancellationToken interruption = terminal.CatchInterruption();
-        Task task = Task.Run(() => Parallel.For(
-            0,
-            count,
-            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
-            run =>
+        int workers = Math.Min(Environment.ProcessorCount, seeds.Count);
+        Task task = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Factory.StartNew(
+            Work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        Watch(task, () => Volatile.Read(ref done), seeds.Count, label);
+        task.GetAwaiter().GetResult();
+        IsInterrupted |= _interruption.IsCancellationRequested && done < seeds.Count;
+        return [.. stories.OfType<RunStory>()];
+
+        void Work()
+        {
+            try
             {
-                stories[run] = question.TellUnless(
-                    () => interruption.IsCancellationRequested, first + (ulong)run, isChecked: count == 1);
-                Interlocked.Increment(ref done);
-            }));
-        Watch(task, () => Volatile.Read(ref done), count, terminal);
-        try
-        {
-            task.GetAwaiter().GetResult();
-            return stories;
-        }
-        catch (AggregateException e) when (e.InnerExceptions.All(static inner => inner is OperationCanceledException))
-        {
-            throw new UsageException($"interrupted after {done} of {count} runs", e);
+                while (!end.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run && run < seeds.Count)
+                {
+                    RunStory story = question.TellUnless(
+                        () => end.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
+                    stories[run] = story;
+                    Interlocked.Increment(ref done);
+                    if (endsAtFailure && WhatIfOutcome.Fails(story))
+                    {
+                        end.Cancel();
+                    }
+                }
+            }
+            catch (OperationCanceledException) when (end.IsCancellationRequested)
+            {
+                // A run that was cut short has no story.
+            }
         }
     }
 
-    private static void Watch(Task task, Func<int> done, int count, Terminal terminal)
+    private void Watch(Task task, Func<int> done, int count, string label)
     {
-        if (terminal.Screen is { } screen)
+        if (terminal.Screen is { } screen && Task.WaitAny([task], _lookEvery) < 0)
         {
             screen.Progress().AutoClear(true).Start(context =>
             {
-                ProgressTask bar = context.AddTask("runs", maxValue: count);
+                ProgressTask bar = context.AddTask(Markup.Escape(label.Length == 0 ? "runs" : label), maxValue: count);
                 while (Task.WaitAny([task], _lookEvery) < 0)
                 {
                     bar.Value = done();
                 }
             });
-            return;
         }
 
-        while (Task.WaitAny([task], _tellEvery) < 0)
+        while (Task.WaitAny([task], _lookEvery) < 0)
         {
-            terminal.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{done()} of {count} runs"));
+            if (terminal.Time.GetElapsedTime(_toldAt) >= _tellEvery)
+            {
+                terminal.Error.WriteLine($"{label}{(label.Length == 0 ? "" : ": ")}{done()} of {count} runs");
+                _toldAt = terminal.Time.GetTimestamp();
+            }
         }
     }
 }

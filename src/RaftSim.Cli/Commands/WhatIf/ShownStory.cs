@@ -1,0 +1,38 @@
+using System.Globalization;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>A story as a table.</summary>
+/// <param name="Heading">Which run it is.</param>
+/// <param name="Lines">The lines.</param>
+/// <param name="TimesOf">Returns the times of a line in all runs with this outcome; null if the story is of one run.</param>
+internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
+{
+    /// <summary>The titles of the columns.</summary>
+    public string[] Titles => ["Time", .. TimesOf is null ? [] : (string[])["Range"], "Health", "Tolerance", "What happens"];
+
+    /// <summary>The column with the health.</summary>
+    public int HealthColumn => Titles.Length - 3;
+
+    /// <summary>The cells of each line.</summary>
+    public IEnumerable<string[]> Rows => Lines.Select(line => (string[])
+    [
+        TimeOf(line.At),
+        .. TimesOf is null ? [] : (string[])[TimesOf(line).ToString()],
+        WordOf(line.Health),
+        line.Health == StoryHealth.NoLeader ? "-" : line.FailureTolerance.ToString(CultureInfo.InvariantCulture),
+        line.Text,
+    ]);
+
+    /// <summary>Returns a time as stories show it.</summary>
+    public static string TimeOf(Duration time) => RunStory.Round(time).ToString();
+
+    /// <summary>Returns the word for a health.</summary>
+    public static string WordOf(StoryHealth health) => health switch
+    {
+        StoryHealth.Healthy => "healthy",
+        StoryHealth.Unhealthy => "unhealthy",
+        _ => "no leader",
+    };
+}

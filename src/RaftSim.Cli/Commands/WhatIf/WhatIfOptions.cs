@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.CommandLine.Completions;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>The argument and the options of <c>raftsim what-if</c>. docs/WHAT_IF.md explains them.</summary>
+internal static class WhatIfOptions
+{
+    public static Argument<string?> Question { get; } = new("question")
+    {
+        Description = "A file with the question, or the name of an example. docs/WHAT_IF.md describes the language.",
+        HelpName = "FILE|NAME",
+        Arity = ArgumentArity.ZeroOrOne,
+        CompletionSources = { static _ => WhatIfExamples.Names.Select(static name => new CompletionItem(name)) },
+    };
+
+    public static Option<bool> List { get; } = ApiOptions.Flag("list", "Lists the examples.");
+
+    public static Option<string?> From { get; } = ApiOptions.Value("from", "URL",
+        "Simulates a copy of a running RaftSim or Nomad cluster, which it reads from the HTTP address of any server and does "
+            + "not change. Without a question, runs the check-up.");
+
+    public static Option<bool> CheckUp { get; } = ApiOptions.Flag("check-up",
+        "Asks the usual questions, and prints a table of verdicts. The exit code is 1 if the cluster fails one that it should "
+            + "survive.");
+
+    public static Option<string?> Product { get; } = Choice("product", "NAME",
+        "The product to simulate: raftsim, nomad or nomad-enterprise. Default: that of --from, or raftsim.", Products.Words);
+
+    public static Option<string?> Servers { get; } = ApiOptions.Value("servers", "N", "How many servers. Default: 3.");
+
+    public static Option<string?> MoreServers { get; } = ApiOptions.Value(
+        "more-servers", "N", "Starts with N more servers than the file or the running cluster has.");
+
+    public static Option<string?> Zones { get; } = ApiOptions.Value(
+        "zones", "N", "How many redundancy zones the servers are spread over. Default: none.");
+
+    public static Option<string[]> Timing { get; } = new("--timing")
+    {
+        Description = "A timing setting of every server; can be repeated. RaftSim: ElectionTimeout, HeartbeatInterval, "
+            + "FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval. Nomad: raft_multiplier, leave_on_terminate.",
+        HelpName = "NAME=VALUE",
+    };
+
+    public static Option<string?> Stop { get; } = ApiOptions.Value("stop", "WHO",
+        "The servers that get SIGTERM at 10s: a number of randomly chosen servers, leader, any-zone, or names separated by "
+            + "commas. Default: 1, if nothing else happens.");
+
+    public static Option<string?> Kill { get; } = ApiOptions.Value("kill", "WHO", "The servers that die at 10s, as by SIGKILL.");
+
+    public static Option<string?> Isolate { get; } = ApiOptions.Value(
+        "isolate", "WHO", "The servers that are cut off from the others at 10s.");
+
+    public static Option<string?> Delay { get; } = ApiOptions.Value("delay", "[WHO=]TIME",
+        "Delays every message to and from these servers from 10s on, as in follower=150ms. Without WHO, all messages.");
+
+    public static Option<string?> RestartAfter { get; } = ApiOptions.Value(
+        "restart-after", "TIME", "The time after which the stopped, killed and cut-off servers return.");
+
+    public static Option<string?> Upgrade { get; } = ApiOptions.Value("upgrade", "WHO",
+        "The servers that are upgraded in place one after the other, starting at 10s.");
+
+    public static Option<string?> Add { get; } = ApiOptions.Value("add", "N", "How many new servers join at 20s.");
+
+    public static Option<string?> Rolling { get; } = Choice("rolling", "reboot|replace",
+        "Reboots or replaces all servers one after the other, starting at 10s.", [RollingPlan.Reboot, RollingPlan.Replace]);
+
+    public static Option<string?> NewVersion { get; } = ApiOptions.Value("new-version", "VERSION",
+        "The version of upgraded servers, by default a newer one, and of new servers, by default the old one.");
+
+    public static Option<string?> Spacing { get; } = ApiOptions.Value("spacing", "TIME",
+        "Postpones each step that takes servers out until this time after the previous step.");
+
+    public static Option<bool> OneAtATime { get; } = ApiOptions.Flag("one-at-a-time",
+        "With --spacing: turns a step that stops several servers into one step for each.");
+
+    public static Option<bool> RemoveDead { get; } = ApiOptions.Flag("remove-dead",
+        "The operator removes the servers that are down before each step that takes more out.");
+
+    public static Option<string?> Length { get; } = ApiOptions.Value(
+        "duration", "TIME", "How long each run lasts. Default: 60s, and 3m for Nomad.");
+
+    public static Option<string?> Seeds { get; } = ApiOptions.Value(
+        "seeds", "A..B", $"The seeds to run. Default: {SeedList.OfQuestion}, and {SeedList.OfCheckUp} in a check-up.");
+
+    public static Option<string?> Seed { get; } = ApiOptions.Value(
+        "seed", "N", "Runs only this seed, and prints all its events.");
+
+    public static Option<bool> NoAdvice { get; } = ApiOptions.Flag(
+        "no-advice", "Tries no remedies when the cluster is lost or an expectation fails.");
+
+    public static Option<bool> Json { get; } = ApiOptions.Flag("json", "Prints one JSON object.");
+
+    public static Option<string?> Html { get; } = ApiOptions.Value("html", "FILE",
+        "Writes a page: the worst run on a timeline, or a report for a check-up and for Nomad.");
+
+    public static Option<string?> Save { get; } = ApiOptions.Value(
+        "save", "FILE", "Writes the question to a file, with the cluster of --from, so that it can be edited and run again.");
+
+    /// <summary>The options that make something happen to the cluster.</summary>
+    public static IReadOnlyList<Option> Events => [Stop, Kill, Isolate, Delay, Upgrade, Add, Rolling];
+
+    /// <summary>All options except those for access to a cluster, in the order of the help.</summary>
+    public static IReadOnlyList<Option> All =>
+    [
+        List, From, CheckUp, Product, Servers, MoreServers, Zones, Timing, .. Events, RestartAfter, NewVersion, Spacing,
+        OneAtATime, RemoveDead, Length, Seeds, Seed, NoAdvice, Json, Html, Save,
+        .. AutopilotConfigCommands.Options.Select(static setting => setting.Option),
+    ];
+
+    private static Option<string?> Choice(string name, string helpName, string description, IReadOnlyList<string> words)
+    {
+        Option<string?> option = ApiOptions.Value(name, helpName, description);
+        option.CompletionSources.Add([.. words]);
+        return option;
+    }
+}

@@ -1,0 +1,147 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftSim.Cli.Syntax;
+using RaftSim.Simulation;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>
+/// What a command is about: a file or an example, and a running cluster. Both are read once. Command lines turn them into
+/// questions.
+/// </summary>
+/// <param name="Source">The name of the file or example; empty for none.</param>
+/// <param name="Text">Its text.</param>
+internal sealed record WhatIfSubject(string Source, string Text)
+{
+    /// <summary>The time of the first event that an option causes.</summary>
+    public static Duration Start { get; } = Duration.Seconds(10);
+
+    /// <summary>The running cluster; null for none.</summary>
+    public SimScenario? Cluster { get; init; }
+
+    /// <summary>What the running cluster has reported, in sentences.</summary>
+    public IReadOnlyList<string> Found { get; init; } = [];
+
+    /// <summary>What it has not reported, or what cannot be simulated, in sentences.</summary>
+    public IReadOnlyList<string> Assumed { get; init; } = [];
+
+    /// <summary>Reads a file or an example, if one is named.</summary>
+    public static WhatIfSubject Open(string? named, Terminal terminal)
+    {
+        if (named is null)
+        {
+            return new("", "");
+        }
+
+        if (OptionFile.Use("what-if", named, terminal.Folder, File.Exists))
+        {
+            return new(named, OptionFile.Use("what-if", named, terminal.Folder, File.ReadAllText));
+        }
+
+        if (WhatIfExamples.Names.Contains(named, StringComparer.Ordinal))
+        {
+            return new(named, WhatIfExamples.Read(named));
+        }
+
+        string hint = Mistakes.Nearest(named, WhatIfExamples.Names) is { } meant
+            ? $"did you mean \"{meant}\"?"
+            : "--list shows the examples";
+        throw new UsageException($"\"{named}\": no such file or example; {hint}");
+    }
+
+    /// <summary>Returns the question of a command line. An error names the option, or the place in the file.</summary>
+    public AskedQuestion Ask(WhatIfArguments arguments)
+    {
+        WhatIfQuestion lines = new(Source, Text);
+        AddCluster(lines, arguments);
+        AddEvents(lines, arguments);
+        AskedQuestion question = new(arguments, lines.Title, lines.Read(Cluster));
+        if (arguments.ValueOf(WhatIfOptions.MoreServers) is { } more)
+        {
+            question = Enlargement.Apply(question, more);
+        }
+
+        if (arguments.ValueOf(WhatIfOptions.Rolling) is { } rolling)
+        {
+            question = RollingPlan.Apply(question, rolling, TimeOf(arguments, WhatIfOptions.RestartAfter));
+        }
+
+        bool isSplit = arguments.Has(WhatIfOptions.OneAtATime);
+        if (TimeOf(arguments, WhatIfOptions.Spacing) is { } spacing)
+        {
+            question = Pacing.Space(question, spacing, isSplit);
+        }
+        else if (isSplit)
+        {
+            throw new UsageException("--one-at-a-time: needs the time between two servers, such as --spacing 1m");
+        }
+
+        return arguments.Has(WhatIfOptions.RemoveDead) ? Pacing.RemoveDeadFirst(question) : question;
+    }
+
+    private static void AddCluster(WhatIfQuestion lines, WhatIfArguments arguments)
+    {
+        (Option Option, string Word)[] replacing =
+        [
+            (WhatIfOptions.Product, "product"), (WhatIfOptions.Servers, "servers"), (WhatIfOptions.Zones, "zones"),
+            (WhatIfOptions.Length, "for"),
+        ];
+        foreach ((Option option, string word) in replacing)
+        {
+            lines.Add(option.Name, arguments.ValueOf(option), $"{word} {arguments.ValueOf(option)}", word);
+        }
+
+        foreach (string setting in arguments.ValuesOf(WhatIfOptions.Timing))
+        {
+            lines.Add(WhatIfOptions.Timing.Name, setting, $"timing {setting}");
+        }
+
+        foreach ((string name, Option<string?> option) in AutopilotConfigCommands.Options)
+        {
+            lines.Add(option.Name, arguments.ValueOf(option), $"autopilot {name}={arguments.ValueOf(option)}");
+        }
+    }
+
+    private static void AddEvents(WhatIfQuestion lines, WhatIfArguments arguments)
+    {
+        string? version = arguments.ValueOf(WhatIfOptions.NewVersion);
+        Add(WhatIfOptions.Stop, static who => $"at {Start} stop {Who(who)}");
+        Add(WhatIfOptions.Kill, static who => $"at {Start} kill {Who(who)}");
+        Add(WhatIfOptions.Isolate, static who => $"at {Start} isolate {Who(who)}");
+        Add(WhatIfOptions.Delay, static delay => delay.LastIndexOf('=') is > 0 and int sign
+            ? $"at {Start} delay {Who(delay[..sign])} {delay[(sign + 1)..]}"
+            : $"at {Start} delay all {delay}");
+        Add(WhatIfOptions.Upgrade, who => $"at {Start} upgrade {Who(who)} {version ?? "newer"}");
+        Add(WhatIfOptions.Add, count => $"at 20s add {count}{(version is null ? "" : $" version {version}")}");
+        if (arguments.ValueOf(WhatIfOptions.Rolling) is not RollingPlan.Reboot
+            && TimeOf(arguments, WhatIfOptions.RestartAfter) is { } away)
+        {
+            Add(WhatIfOptions.RestartAfter, _ => $"at {Start + away} restart all");
+            if (arguments.ValueOf(WhatIfOptions.Isolate) is not null)
+            {
+                Add(WhatIfOptions.RestartAfter, _ => $"at {Start + away} heal");
+            }
+        }
+
+        void Add(Option option, Func<string, string> line)
+        {
+            if (arguments.ValueOf(option) is { } value)
+            {
+                lines.Add(option.Name, value, line(value));
+            }
+        }
+    }
+
+    private static Duration? TimeOf(WhatIfArguments arguments, Option option) => arguments.ValueOf(option) switch
+    {
+        null => null,
+        var text when Duration.TryParse(text, out Duration time, out _) && time > Duration.Zero && time <= SimWorld.DurationMax =>
+            time,
+        var text => throw new UsageException($"{option.Name} {text}: must be a time above 0, such as 30s"),
+    };
+
+    // A number means any of them.
+    private static string Who(string who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+        ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
+        : who.Replace(',', ' ');
+}

@@ -1,0 +1,87 @@
+using System.Text.Json.Nodes;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary><c>raftsim what-if</c> tries remedies when the cluster is lost or an expectation fails.</summary>
+public sealed class WhatIfAdviceTests : IDisposable
+{
+    private readonly WhatIfShell _shell = new();
+
+    public void Dispose() => _shell.Dispose();
+
+    // Goal: each kind of remedy is found where it helps, and the command of every remedy shows the verdict that was promised.
+    [Theory]
+    [InlineData("for 5s;at 1s kill any 2", 0, "--more-servers 2")]
+    [InlineData("for 25s;at 1s kill s0;never voters below 3", 1, "--min-quorum 3")]
+    [InlineData("product nomad;servers 5;for 40s;at 1s kill s0 s1;at 26s kill s2", 0, "--spacing ")]
+    [InlineData("product nomad;servers 5;for 30s;at 1s kill s0 s1;at 20s kill s2", 0, "--remove-dead")]
+    [InlineData("product nomad;for 90s;at 1s add 3;at 3s kill s0 s1 s2;expect leader", 1, "--one-at-a-time --spacing ")]
+    [InlineData("product nomad;for 40s;at 1s stop s0 s1;at 30s restart all;never no-leader for 15s", 1, "--one-at-a-time ")]
+    [InlineData("product nomad;for 30s;at 1s stop s0;at 10s expect voters 2", 1, "--timing leave_on_terminate=true")]
+    [InlineData("product nomad;timing raft_multiplier=10;for 60s;at 1s kill leader;never no-leader for 9s", 1, "multiplier=")]
+    [InlineData("product nomad;for 30s;at 1s delay follower 300ms;never unhealthy", 1, "--last-contact-threshold ")]
+    [InlineData("product nomad;autopilot ServerStabilizationTime=1m;for 40s;at 1s add 1;expect vote new", 1, "-time 10s")]
+    [InlineData("product nomad;autopilot CleanupDeadServers=false;for 70s;at 1s kill s0;expect healthy", 1, "-servers true")]
+    [InlineData(
+        "product nomad;autopilot CleanupDeadServers=false;for 30s;at 1s add 3;at 3s kill s0 s1 s2", 0,
+        "--one-at-a-time --spacing 2m0s --cleanup-dead-servers true")]
+    public async Task A_remedy_is_printed_with_the_command_that_shows_it(string question, int exit, string option)
+    {
+        await _shell.WriteAsync(question);
+        JsonArray remedies = (await _shell.JsonAsync("what-if q.txt --seeds 1..2", exit))["Advice"]!["Remedies"]!.AsArray();
+        Assert.Contains(remedies, remedy => ((string)remedy!["Command"]!).Contains(option, StringComparison.Ordinal));
+        foreach (JsonNode? remedy in remedies)
+        {
+            JsonNode again = await _shell.JsonAsync((string)remedy!["Command"]!);
+            Assert.Equal((string?)remedy["Verdict"], (string?)again["Verdict"]);
+            Assert.Equal(2, (int)again["SurvivedRuns"]!);
+        }
+    }
+
+    // Goal: the verdict comes before the story, and the advice after it; a question without a file gets --servers.
+    [Fact]
+    public async Task The_order_is_verdict_then_story_then_advice()
+    {
+        string text = await _shell.RunAsync("what-if --kill 2 --duration 20s --seeds 1..2");
+        Assert.Matches(
+            @"(?s)^[^\n]+\nProduct: RaftSim\n\nThe cluster is lost in 2 of 2 runs[^\n]*\n\nThe most common outcome.*\n\nAdvice\n"
+                + @"  Run 2 more servers, 5 in all\.[^\n]*\n    The cluster survives in 2 of 2 runs[^\n]*\n"
+                + @"    [^\n]* --servers 5\n",
+            text);
+    }
+
+    // Goal: a remedy that helps under the first seeds, but not under all, is not printed.
+    [Fact]
+    public async Task A_remedy_must_work_under_every_seed()
+    {
+        await _shell.WriteAsync("product nomad-enterprise;servers 4;replica s3;for 9s;at 1s kill any 3");
+        JsonNode fewer = await _shell.JsonAsync("what-if q.txt --seeds 1..8 --more-servers 2 --no-advice");
+        Assert.InRange((int)fewer["SurvivedRuns"]!, 1, 7);
+        Assert.Null(fewer["Advice"]);
+        JsonNode advice = (await _shell.JsonAsync("what-if q.txt --seeds 1..8"))["Advice"]!;
+        Assert.EndsWith(
+            " --more-servers 4", (string?)Assert.Single(advice["Remedies"]!.AsArray())!["Command"], StringComparison.Ordinal);
+    }
+
+    // Goal: the loss of everything is not avoided by servers that the question does not name, or by splitting a crash.
+    [Theory]
+    [InlineData("crash s0 s1 s2")]
+    [InlineData("kill all")]
+    public async Task Without_a_remedy_the_advice_is_to_recover(string failure)
+    {
+        await _shell.WriteAsync($"for 5s;at 1s {failure}");
+        string advice = (await _shell.RunAsync("what-if q.txt --seed 1")).Split("\nAdvice\n")[1];
+        Assert.StartsWith("  None of these works in every run, alone or in pairs: ", advice, StringComparison.Ordinal);
+        Assert.Contains("raftsim storage recover", advice, StringComparison.Ordinal);
+    }
+
+    // Goal: no remedies are tried if nothing goes wrong, or if the question expects the loss.
+    [Theory]
+    [InlineData("for 5s;at 1s kill any 1")]
+    [InlineData("for 5s;at 1s kill any 2;expect no-leader")]
+    public async Task An_expected_outcome_gets_no_advice(string question)
+    {
+        await _shell.WriteAsync(question);
+        Assert.Null((await _shell.JsonAsync("what-if q.txt --seed 1"))["Advice"]);
+    }
+}

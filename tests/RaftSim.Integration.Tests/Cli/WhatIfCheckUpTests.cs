@@ -1,0 +1,72 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>The check-up of <c>raftsim what-if</c>: the usual questions, in one table.</summary>
+public sealed class WhatIfCheckUpTests : IDisposable
+{
+    private readonly WhatIfShell _shell = new();
+
+    public void Dispose() => _shell.Dispose();
+
+    // Goal: a sound cluster passes although one failure too many stops it, and each row's command gives that row's answer.
+    [Fact]
+    public async Task A_sound_cluster_passes_and_each_row_can_be_repeated()
+    {
+        JsonNode checkUp = await _shell.JsonAsync("what-if --check-up --product nomad --duration 20s --seeds 1..2");
+        Assert.True((bool)checkUp["Passed"]!);
+        Assert.Equal(
+            "leader passed, tolerance passed, one-more expected, zone skipped, rolling-reboot passed, replace-all passed",
+            ResultsOf(checkUp));
+        foreach (JsonNode? check in checkUp["Checks"]!.AsArray().Where(static check => check!["Answer"] is not null))
+        {
+            JsonNode again = await _shell.JsonAsync($"{check!["Command"]} --no-advice");
+            Assert.Equal(check["Answer"]!["Usual"]!["Lines"]!.ToJsonString(), again["Usual"]!["Lines"]!.ToJsonString());
+        }
+    }
+
+    // Goal: each zone is lost in turn, a failure gets advice and the exit code 1, and the page escapes names.
+    [Fact]
+    public async Task A_cluster_with_a_majority_in_one_zone_fails()
+    {
+        await _shell.WriteAsync("product nomad;zone <b> s0 s1;zone c s2;autopilot CleanupDeadServers=false");
+        (string text, string error) = await InProcess.EndAsync(
+            1, _shell.Folder, null, WhatIfShell.Split("what-if q.txt --check-up --duration 15s --seed 1 --html p.html"));
+        Assert.Matches(@"\n  Zone <b> is lost +failed +lost in 1 of 1 runs +for good\n  Zone c is lost +passed ", text);
+        Assert.Contains("is lost\n  Run 2 more servers, 5 in all, in 3 zones.", text, StringComparison.Ordinal);
+        Assert.Contains("\nAdvice: Replace all servers\n", text, StringComparison.Ordinal);
+        Assert.Contains("\n  Set CleanupDeadServers to true.", text, StringComparison.Ordinal);
+        Assert.EndsWith("error: the check-up failed: Zone <b> is lost; Replace all servers\n", error, StringComparison.Ordinal);
+        string page = await _shell.ReadAsync("p.html");
+        Assert.Contains("Zone &lt;b&gt; is lost", page, StringComparison.Ordinal);
+        Assert.DoesNotContain("<b>", page, StringComparison.Ordinal);
+    }
+
+    // Goal: a cluster without tolerance fails, also where it would come back after an outage.
+    [Fact]
+    public async Task A_single_server_fails() => Assert.Equal(
+        "leader failed, tolerance skipped, one-more expected, zone skipped, rolling-reboot failed, replace-all failed",
+        ResultsOf(await _shell.JsonAsync("what-if --check-up --servers 1 --seed 1 --no-advice", exit: 1)));
+
+    // Goal: --from alone is a check-up, and the cluster that it saves gets the same one.
+    [Fact]
+    public async Task A_running_cluster_gets_a_check_up_without_a_question()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync();
+        await using WebApplication api =
+            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet), "127.0.0.1:0");
+        await api.StartAsync();
+        string text = await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt");
+        Assert.StartsWith("Found\n  ", text, StringComparison.Ordinal);
+        Assert.Equal(TableOf(text), TableOf(await _shell.RunAsync("what-if q.txt --check-up --seed 1")));
+
+        static string TableOf(string text) => text.Split("The cluster passes")[1].Split("The story of each row")[0];
+    }
+
+    private static string ResultsOf(JsonNode checkUp) =>
+        string.Join(", ", checkUp["Checks"]!.AsArray().Select(static check => $"{check!["Name"]} {check["Result"]}"));
+}

@@ -1,0 +1,77 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>After Ctrl+C, <c>raftsim what-if</c> prints what it knows so far, marks it as partial, and ends with 1.</summary>
+public sealed class WhatIfInterruptionTests
+{
+    // Goal: the runs that were completed get a verdict and a story, and no remedies are tried.
+    [Fact]
+    public async Task A_question_is_answered_from_the_runs_so_far()
+    {
+        string text = await InterruptAsync("^[1-9].* runs", "what-if --kill 2 --duration 15s --seeds 1..100000");
+        Assert.Matches(
+            @"(?s)\nPartial answer: interrupted after (?<runs>[1-9]\d*) of 100000 runs\.\nThe cluster is lost"
+                + @".* are killed.*\nerror: interrupted after \k<runs> of 100000 runs\n$",
+            text);
+        Assert.DoesNotContain("Advice", text, StringComparison.Ordinal);
+    }
+
+    // Goal: a remedy that was not confirmed is not printed, and the advice does not claim that none works.
+    [Fact]
+    public async Task Advice_is_marked_as_partial() => Assert.EndsWith(
+        "\nAdvice\n  Partial advice: the search was interrupted before all remedies were tried.\n"
+            + "error: interrupted before all remedies were tried\n",
+        await InterruptAsync("^See the worst run", "what-if --kill 2 --duration 15s --seeds 1..2"),
+        StringComparison.Ordinal);
+
+    // Goal: a check-up that is not complete has not passed.
+    [Fact]
+    public async Task A_check_up_shows_the_rows_so_far()
+    {
+        string text = await InterruptAsync(
+            "^The leader dies: [1-9]", "what-if --check-up --duration 15s --seeds 1..100000 --json");
+        JsonNode checkUp = JsonNode.Parse(text[text.IndexOf('{', StringComparison.Ordinal)..(text.LastIndexOf('}') + 1)])!;
+        Assert.True((bool)checkUp["Partial"]!);
+        Assert.False((bool)checkUp["Passed"]!);
+        Assert.Equal(["partial", "not run"], checkUp["Checks"]!.AsArray().Take(2).Select(static one => (string?)one!["Result"]));
+    }
+
+    // Returns both outputs together.
+    private static async Task<string> InterruptAsync(string line, string command)
+    {
+        using CancellationTokenSource interruption = new();
+        await using Watcher output = new(line, interruption);
+        await InProcess.EndAsync(
+            1, ".",
+            terminal => terminal with
+            {
+                Out = output, Error = output, CatchInterruption = () => interruption.Token, Time = new HurriedTime(),
+            },
+            command.Split(' '));
+        return output.ToString();
+    }
+
+    // Presses Ctrl+C at a line.
+    private sealed class Watcher(string line, CancellationTokenSource interruption) : StringWriter(new StringBuilder(), null)
+    {
+        public override void WriteLine(string? value)
+        {
+            Write($"{value}\n");
+            if (Regex.IsMatch(value ?? "", line, RegexOptions.None, Regex.InfiniteMatchTimeout))
+            {
+                interruption.Cancel();
+            }
+        }
+    }
+
+    // Progress is due at every look.
+    private sealed class HurriedTime : TimeProvider
+    {
+        private long _minutes;
+
+        public override long GetTimestamp() => Interlocked.Increment(ref _minutes) * 60 * TimestampFrequency;
+    }
+}
