@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftSim;
 
 /// <summary>
@@ -42,6 +44,7 @@ public sealed class Prng
     public static ulong Hash(ulong key, ulong n) => Mix(unchecked(key + (n * 0x9E3779B97F4A7C15UL)));
 
     // The finaliser of SplitMix64 (Steele, Lea, Flood 2014).
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Mix(ulong z)
     {
         unchecked

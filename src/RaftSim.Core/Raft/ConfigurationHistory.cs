@@ -9,10 +9,10 @@ internal sealed class ConfigurationHistory
     private readonly List<(LogIndex Index, Configuration Configuration)> _entries = [(LogIndex.Zero, Configuration.Empty)];
 
     /// <summary>The configuration in effect.</summary>
-    public Configuration Latest => _entries[^1].Configuration;
+    public Configuration Latest { get; private set; } = Configuration.Empty;
 
     /// <summary>The index of the entry that contains it; 0 for none.</summary>
-    public LogIndex LatestIndex => _entries[^1].Index;
+    public LogIndex LatestIndex { get; private set; }
 
     /// <summary>The configuration before the latest one, if it is still remembered; otherwise the latest one.</summary>
     public Configuration Previous => _entries[Math.Max(_entries.Count - 2, 0)].Configuration;
@@ -38,6 +38,7 @@ internal sealed class ConfigurationHistory
     {
         _entries.Clear();
         _entries.Add((index, configuration));
+        (LatestIndex, Latest) = _entries[^1];
     }
 
     /// <summary>Records that a configuration was appended to the log.</summary>
@@ -45,6 +46,7 @@ internal sealed class ConfigurationHistory
     {
         Invariant.Require(index > LatestIndex, "configurations must be appended in log order");
         _entries.Add((index, configuration));
+        (LatestIndex, Latest) = _entries[^1];
     }
 
     /// <summary>Records that the log was truncated; returns whether that changed the configuration in effect.</summary>
@@ -56,6 +58,7 @@ internal sealed class ConfigurationHistory
             _entries.RemoveAt(_entries.Count - 1);
         }
 
+        (LatestIndex, Latest) = _entries[^1];
         return _entries.Count != before;
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using RaftSim.Server;
 using RaftSim.Wire;
 
@@ -305,6 +306,7 @@ public sealed partial class SimNetwork
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool Fires(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
     {
         bool fires = Affects(isDrawn, kind, link, envelope);
@@ -316,17 +318,18 @@ public sealed partial class SimNetwork
         return fires;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool Affects(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
         isDrawn && Decided?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.
     private IEnumerable<Link> Links => _links.SelectMany(row => row ?? []).OfType<Link>();
 
-    private Link LinkOf(int from, int to)
-    {
-        Link?[] row = RowOf(from);
-        return row[to] is { } link ? link : row[to] = new Link(from, to, _draw.At(from).At(to));
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Link LinkOf(int from, int to) =>
+        _links[from] is { } row && to < row.Length && row[to] is { } link ? link : NewLink(from, to);
+
+    private Link NewLink(int from, int to) => RowOf(from)[to] = new Link(from, to, _draw.At(from).At(to));
 
     private readonly struct Message(int from, int to, in Envelope envelope, byte[]? bytes, int connection, FaultKind? copy = null)
     {

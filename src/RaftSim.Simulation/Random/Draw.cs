@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftSim.Simulation;
 
 /// <summary>
@@ -38,6 +40,7 @@ internal readonly record struct Draw(ulong Key)
     public int Below(ushort number, int bound) => (int)Below(number, (ulong)bound);
 
     /// <summary>Returns true in <paramref name="perMille"/> of 1000 cases.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool PerMille(ushort number, int perMille) => perMille > 0 && Below(number, 1000) < perMille;
 
     /// <summary>

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftSim.Simulation;
 
 /// <summary>
@@ -78,6 +80,7 @@ internal sealed class EventHeap
         return first;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool Before(in SimEvent left, in SimEvent right) =>
         left.Time < right.Time || (left.Time == right.Time && left.Sequence < right.Sequence);
 }

@@ -93,12 +93,12 @@ public sealed partial class SimWorld
     }
 
     // Includes the written bytes, so that a run that writes something else has another hash.
-    private static ulong Describe(in DiskOp op, in DiskCompletion completion)
+    private ulong Describe(in DiskOp op, in DiskCompletion completion)
     {
         ulong gist = Prng.Hash(op.Ticket, ((ulong)op.Kind << 8) | (ulong)completion.Status);
         gist = Prng.Hash(gist, (ulong)(op.Offset ^ (op.Length << 32)));
         gist = Prng.Hash(gist, (ulong)completion.Length);
-        return op.Kind == DiskOpKind.Write ? TraceHash.Of(op.Data.Span, gist) : gist;
+        return op.Kind == DiskOpKind.Write && Options.IsChecked ? TraceHash.Of(op.Data.Span, gist) : gist;
     }
 
     private void CrashNow(SimServer server, CrashPoint point)

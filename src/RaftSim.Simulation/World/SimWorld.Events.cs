@@ -158,9 +158,12 @@ public sealed partial class SimWorld
     private void Note(in SimEvent happened, ulong gist)
     {
         _events++;
-        _hash.Add(happened.Time);
-        _hash.Add(((ulong)happened.Kind << 32) | (uint)happened.Server);
-        _hash.Add(gist);
+        if (Options.IsChecked)
+        {
+            _hash.Add(happened.Time);
+            _hash.Add(((ulong)happened.Kind << 32) | (uint)happened.Server);
+            _hash.Add(gist);
+        }
     }
 
     // A message counts when it is sent, even if the network refuses or loses it.
