@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using RaftSim.Cli;
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.DotNext;
 using RaftSim.Http;
@@ -17,7 +18,9 @@ public sealed class ClusterReadingTests
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_whole()
     {
-        WhatIfCluster read = await (FakeNomad.With(new("n10") { IsVoter = false }, new("n4") { IsInRaft = false, Status = "left" }) with
+        FakeNomad nomad = FakeNomad.With(new("n10") { IsVoter = false }, new("n4") { IsInRaft = false, Status = "left" });
+
+        WhatIfCluster read = await (nomad with
         {
             Config = """{"LeaveOnTerm":true,"Server":{"RaftMultiplier":5}}""",
             Settings = """{"MinQuorum":3}""",
@@ -36,8 +39,9 @@ public sealed class ClusterReadingTests
             read.Found);
         Assert.Equal(
             [
-                "No server has died within the last minute: Nomad reports a dead server as alive for 35 to 60 s.",
-                "All servers have the timing of n1: a server reports only its own.",
+                "The leader is new, and may give votes sooner than the simulated one.",
+                "The servers that look healthy are up, although Nomad needs 35 to 60 s to notice that one has died.",
+                "All servers have the timing of n1, which reports only its own.",
                 "The network and the disks are fast, and the load is light.",
             ],
             read.Assumed);
@@ -74,7 +78,8 @@ public sealed class ClusterReadingTests
     public async Task Zones_and_replicas_depend_on_the_edition(string build, string line, string assumed)
     {
         FakeServer voter = new("n1") { Build = build, Zone = "a" };
-        FakeNomad nomad = new(voter, voter with { Name = "n2", Id = "2" }, new("n3") { Build = build, IsVoter = false, IsReplica = true });
+        FakeServer replica = new("n3") { Build = build, IsVoter = false, IsReplica = true };
+        FakeNomad nomad = new(voter, voter with { Name = "n2", Id = "2" }, replica);
 
         WhatIfCluster read = await (nomad with { Settings = Zones }).ReadAsync();
 
@@ -88,10 +93,11 @@ public sealed class ClusterReadingTests
     [InlineData("failed", 2, "40ms", true, "n4 has failed.")]
     [InlineData("left", 2, "40ms", true, "n4 has left or is unknown")]
     [InlineData(null, 2, "40ms", true, "n4 reports no version, and is assumed to run 1.11.3.")]
-    [InlineData("alive", 0, "0s", true, "n4 does not answer the leader, and is assumed to be down.")]
-    [InlineData("alive", 2, "12s", true, "n4 does not answer the leader, and is assumed to be down.")]
+    [InlineData("alive", 0, "0s", true, "n4 does not answer the leader, and is assumed to have failed.")]
+    [InlineData("alive", 2, "12s", true, "n4 does not answer the leader, and is assumed to have failed.")]
     [InlineData("alive", 2, "300ms", false, "n4 is assumed to recover")]
-    public async Task An_unhealthy_server_is_down_unless_it_answers(string? status, int term, string contact, bool isDown, string said)
+    public async Task An_unhealthy_server_is_down_unless_it_answers(
+        string? status, int term, string contact, bool isDown, string said)
     {
         WhatIfCluster read = await FakeNomad.With(
             new FakeServer("n4") { Status = status, IsHealthy = false, LastTerm = term, LastContact = contact }).ReadAsync();
@@ -108,12 +114,12 @@ public sealed class ClusterReadingTests
     public async Task A_vote_that_is_overdue_is_pointed_out(string build, bool isOverdue)
     {
         FakeNomad nomad = FakeNomad.With(new FakeServer("n4") { IsVoter = false, StableSeconds = 86_400, Zone = "a" });
+        nomad = nomad with { Servers = [.. nomad.Servers.Select(one => one with { Build = build })], Settings = Zones };
 
-        WhatIfCluster read = await (nomad with { Servers = [.. nomad.Servers.Select(one => one with { Build = build })], Settings = Zones })
-            .ReadAsync();
+        WhatIfCluster read = await nomad.ReadAsync();
 
         HasLines(read, "waiting n4 healthy 10s");
-        Assert.Equal(isOverdue, read.Assumed.Any(static line => line.StartsWith("n4 should have a vote", StringComparison.Ordinal)));
+        Assert.Equal(isOverdue, read.Assumed.Any(static line => line.StartsWith("n4 should have", StringComparison.Ordinal)));
     }
 
     // Goal: a cluster is read when it has no leader, which is when an operator needs an answer most.
@@ -127,8 +133,18 @@ public sealed class ClusterReadingTests
         HasLines(read, "down n2", "down n3");
         Assert.Contains("There is no leader.", read.Found[0], StringComparison.Ordinal);
         Assumes(read, "Without a leader");
-        Assert.True(SimScenario.TryRead("at 5s expect no-leader\nat 10s restart n2\nexpect leader", read.Cluster, out var question, out _));
+        const string Lines = "at 5s expect no-leader\nat 10s restart n2\nexpect leader";
+        Assert.True(SimScenario.TryRead(Lines, read.Cluster, out SimScenario question, out _));
         Assert.Empty(question.Tell(1).Broken);
+    }
+
+    // Goal: a cluster that has lost its majority before gossip notices is not treated as healthy.
+    [Fact]
+    public async Task A_cluster_without_a_leader_whose_servers_look_alive_is_refused()
+    {
+        UsageException refusal = await Assert.ThrowsAsync<UsageException>((FakeNomad.With() with { Leader = null }).ReadAsync);
+
+        Assert.Contains("no leader answers, although 3 of 3 voters look alive", refusal.Message, StringComparison.Ordinal);
     }
 
     // Goal: a token that is not a management token suffices, and what it may not read becomes an assumption.
@@ -153,7 +169,7 @@ public sealed class ClusterReadingTests
 
         HasLines(read, "servers 1");
         Assert.DoesNotContain(LinesOf(read), static line => line.StartsWith("timing", StringComparison.Ordinal));
-        Assumes(read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these servers");
+        Assumes(read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these");
     }
 
     // Goal: any names give a question that can be saved and read again, and each change of a name is reported.
@@ -176,7 +192,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await (FakeNomad.With() with { IsRaftSim = true, Config = "{}" }).ReadAsync();
 
         Assert.StartsWith("RaftSim 1.11.3, 3 servers.", read.Found[0], StringComparison.Ordinal);
-        Assumes(read, "n1 does not report its timing, so all servers are assumed to have the default timing and the built-in engine");
+        Assumes(read, "n1 does not report its timing", "assumed to have the default timing and the built-in engine");
     }
 
     // Goal: our own servers report their timing and their engine, and what the simulator lacks of them is said.

@@ -35,7 +35,7 @@ internal sealed record FakeServer(string Name)
     public bool IsReplica { get; init; }
 }
 
-/// <summary>Answers the reads of <c>what-if --from</c> in the form of Nomad 1.11.3. The first server is the one that is asked.</summary>
+/// <summary>Answers the reads of <c>what-if --from</c> as the first of these servers of Nomad 1.11.3 would.</summary>
 internal sealed record FakeNomad(params FakeServer[] Servers)
 {
     private static readonly DateTimeOffset _now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);

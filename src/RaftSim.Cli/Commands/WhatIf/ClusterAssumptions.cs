@@ -8,7 +8,7 @@ using static RaftSim.Cli.Commands.WhatIf.ClusterFindings;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Says where the simulated cluster can differ from the running one: what is not known, and what is not modelled.</summary>
+/// <summary>Says what is not known of a running cluster, and what the simulator does not model.</summary>
 internal static class ClusterAssumptions
 {
     // Two of autopilot's rounds at their default length.
@@ -25,15 +25,14 @@ internal static class ClusterAssumptions
         ReportedServer[] up = [.. report.Servers.Where(static server => !server.IsDown)];
         yield return If(
             report.Leader is null,
-            "Without a leader, the servers and settings are those that the asked server last knew. "
-                + "The servers that look alive are assumed to be up and to reach each other.");
+            "Without a leader, the servers and settings are those that the asked server last knew.");
         yield return If(
             report.Leader is not null && report.Answers.Health.Count == 0,
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
         yield return About(
             report.Servers.Where(static server => server.IsSilent),
-            "does not answer the leader, and is assumed to be down.",
-            "do not answer the leader, and are assumed to be down.");
+            "does not answer the leader, and is assumed to have failed. The real autopilot may remove it up to a minute later.",
+            "do not answer the leader, and are assumed to have failed. The real autopilot may remove them up to a minute later.");
         yield return About(
             up.Where(static server => server.IsUnhealthy),
             "is assumed to recover: the cause of its bad health is not simulated.",
@@ -48,8 +47,11 @@ internal static class ClusterAssumptions
             "should have a vote by now. The simulator does not know what prevents it, and may promote it.",
             "should have votes by now. The simulator does not know what prevents it, and may promote them.");
         yield return If(
+            waiting.Length > 0 && report.Leader?.HealthyFor < report.Autopilot.ServerStabilizationTime,
+            "The leader is new, and may give votes sooner than the simulated one.");
+        yield return If(
             report.Product != Product.RaftSim,
-            "No server has died within the last minute: Nomad reports a dead server as alive for 35 to 60 s.");
+            "The servers that look healthy are up, although Nomad needs 35 to 60 s to notice that one has died.");
     }
 
     // Zones and upgrades are the reasons for which autopilot holds back a vote.
@@ -124,7 +126,8 @@ internal static class ClusterAssumptions
         {
             "" or "builtin" => "",
             "dotnext" => "The built-in engine is simulated, without zones and upgrade migration. With dotnext, an election takes "
-                + "about 2 s longer, and a new server joins only when it gets its vote.",
+                + "2 to 3 s longer, autopilot removes only one dead server in each round, and a new server joins only when "
+                + "it gets its vote.",
             _ => $"The built-in engine is simulated, not {report.Engine}.",
         };
     }
@@ -144,7 +147,8 @@ internal static class ClusterAssumptions
             : "raft_multiplier=1 and leave_on_terminate=false";
         yield return report.Timing.Length == 0
             ? $"{cause}, so all servers are assumed to have {defaults}. --timing sets other values."
-            : If(report.Servers.Count > 1, $"All servers have the timing of {report.Asked!.Name}: a server reports only its own.");
+            : If(
+                report.Servers.Count > 1, $"All servers have the timing of {report.Asked!.Name}, which reports only its own.");
         yield return "The network and the disks are fast, and the load is light.";
     }
 }

@@ -67,7 +67,9 @@ internal static class ClusterFindings
         yield return List("Zones", static server => server.Zone, 1);
 
         string List(string title, Func<ReportedServer, string> trait, int least) =>
-            Groups(report, trait).ToArray() is var groups && groups.Length >= least ? $"{title}: {string.Join(", ", groups)}." : "";
+            Groups(report, trait).ToArray() is var groups && groups.Length >= least
+                ? $"{title}: {string.Join(", ", groups)}."
+                : "";
     }
 
     private static IEnumerable<string> Groups(ClusterReport report, Func<ReportedServer, string> trait) => report.Servers

@@ -17,6 +17,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         try
         {
             ClusterReport report = new(await ClusterAnswers.AskAsync(client, cancellation));
+            RequireExplained(report, client.Address);
             if (!SimScenario.TryRead(string.Join('\n', LinesOf(report)), null, out SimScenario cluster, out var mistake))
             {
                 throw new UsageException($"{client.Address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
@@ -27,6 +28,20 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         catch (Exception e) when (e is InvalidOperationException or JsonException or FormatException)
         {
             throw new UsageException($"{client.Address} did not respond like Nomad's API: {e.Message}", e);
+        }
+    }
+
+    // The simulated servers would elect a leader at once, and the answer would be about a healthy cluster.
+    private static void RequireExplained(ClusterReport report, string address)
+    {
+        int voters = report.Servers.Count(static server => server.IsVoter);
+        int alive = report.Servers.Count(static server => server is { IsVoter: true, IsDown: false });
+        if (report.Leader is null && alive > voters / 2)
+        {
+            throw new UsageException(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{address}: no leader answers, although {alive} of {voters} voters look alive, so it is not known which are "
+                    + $"down or cut off; ask again in a minute, or ask another server"));
         }
     }
 
