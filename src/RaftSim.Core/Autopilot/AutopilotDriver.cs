@@ -165,6 +165,9 @@ public sealed partial class AutopilotDriver
         return true;
     }
 
+    /// <summary>Replaces the latest state, so that the simulator need not live through the past that it describes.</summary>
+    internal void Assume(AutopilotState state) => State = state;
+
     // Keeps the cadence fixed from the start and skips missed beats.
     private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now) =>
         due + (interval * (((now - due).Nanos / interval.Nanos) + 1));

@@ -208,6 +208,9 @@ public sealed class ServerNode
         _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
     }
 
+    /// <summary>Lets the simulator start from a described state.</summary>
+    internal LeaderAutopilot Autopilot => _leadership.Autopilot;
+
     /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
     internal AutopilotState? AutopilotStateAt(MonoTime now) => _leadership.Autopilot.StateAt(now);
 

@@ -144,6 +144,25 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         Hold(run, state);
     }
 
+    /// <summary>Accepts the times in a leader's latest state, which the simulator has set to those of a described past.</summary>
+    public void Assumed(int server)
+    {
+        ServerSight sight = contacts.Look(server);
+        if (_runs[server] is not { } run || sight.State is not { } state)
+        {
+            return;
+        }
+
+        run.First = sight.Now + (state.FirstStateTime - sight.Wall);
+        foreach (AutopilotServerState one in state.Servers.Where(one => run.HealthySince.ContainsKey(one.Server.Id)))
+        {
+            run.HealthySince[one.Server.Id] = sight.Now + (one.Health.StableSince - sight.Wall);
+        }
+
+        run.Correct(state);
+        Hold(run, state);
+    }
+
     private void NoteDepartures(int server, in RaftStatus status)
     {
         if (_leading[server] is not { } leading
@@ -319,7 +338,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     // The autopilot states of one leader, from the first to the last.
     private sealed class Run(MonoTime first)
     {
-        public MonoTime First { get; } = first;
+        public MonoTime First { get; set; } = first;
 
         public AutopilotState State { get; private set; } = new();
 

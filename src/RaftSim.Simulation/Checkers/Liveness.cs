@@ -15,19 +15,19 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class Liveness(SimWorld world)
 {
     // Ten times the longest election timeout, because votes may split repeatedly.
-    private static readonly Duration _leaderBound = Duration.Seconds(20);
-    private static readonly Duration _probeBound = Duration.Seconds(30);
+    private readonly Duration _leaderBound = Duration.Seconds(20) * SlownessOf(world);
+    private readonly Duration _probeBound = Duration.Seconds(30) * SlownessOf(world);
 
-    private static readonly Duration _backlogBound = Duration.Seconds(300);
+    private readonly Duration _backlogBound = Duration.Seconds(300) * SlownessOf(world);
 
     // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
     // of autopilot each.
-    private static readonly Duration _membershipBound = Duration.Seconds(180);
+    private readonly Duration _membershipBound = Duration.Seconds(180) * SlownessOf(world) + StabilizationOf(world);
 
     // The next announcement and the next health reports take a few seconds.
-    private static readonly Duration _hearingBound = Duration.Seconds(30);
-    private static readonly Duration _catchUpBound = Duration.Seconds(60);
-    private static readonly Duration _answerBound = Duration.Seconds(30);
+    private readonly Duration _hearingBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _catchUpBound = Duration.Seconds(60) * SlownessOf(world);
+    private readonly Duration _answerBound = Duration.Seconds(30) * SlownessOf(world);
 
     private readonly QuietVotes _quiet = new(world);
     private readonly FalseAlarms _alarms = new(world);
@@ -76,6 +76,12 @@ internal sealed class Liveness(SimWorld world)
     }
 
     private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsHere);
+
+    // The bounds are for the default timeouts, and a scenario may set longer ones.
+    private static long SlownessOf(SimWorld world) => world.Stage?.Scenario.Cluster.Timing.Slowness ?? 1;
+
+    private static Duration StabilizationOf(SimWorld world) =>
+        world.Stage?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
 
     private void RequireVotes(string what)
     {

@@ -18,11 +18,17 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class VotesGiven(SettingsHistory settings, Contacts contacts, ServerRegistry registry) : IChecker
 {
-    // Counts the states of one leader's autopilot. A world has a round of actions for every fourth of them.
+    // Counts the states of one leader's autopilot. Most worlds have a round of actions for every fourth or fifth of them.
     private const int StatesMax = 10;
 
     private readonly PerServer<Wait> _waits = new(_ => default);
     private readonly VoterCensus _census = new(contacts, registry);
+
+    /// <summary>Returns the number of health checks in a round of a server's autopilot. Default: 5.</summary>
+    public Func<int, long> ChecksPerRound { get; init; } = static _ => 5;
+
+    /// <summary>Returns whether the simulator keeps a server's autopilot from acting. Default: never.</summary>
+    public Func<int, bool> IsHeld { get; init; } = static _ => false;
 
     /// <inheritdoc/>
     public string Name => "votes-given";
@@ -87,8 +93,8 @@ internal sealed class VotesGiven(SettingsHistory settings, Contacts contacts, Se
             return;
         }
 
-        int states = due.Length > 0 ? last.States + 1 : 0;
-        if (states > StatesMax)
+        int states = due.Length > 0 && !IsHeld(observation.Server) ? last.States + 1 : 0;
+        if (states > StatesMax && states > ChecksPerRound(observation.Server) * 2)
         {
             throw new ViolationException(Name, string.Create(
                 CultureInfo.InvariantCulture,

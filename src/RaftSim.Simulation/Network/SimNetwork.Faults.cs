@@ -73,6 +73,9 @@ public sealed partial class SimNetwork
     /// <summary>Sets how many times as long as usual messages on a link take.</summary>
     internal void Slow(int from, int to, int times, Action? onEffect = null) => LinkOf(from, to).SetSlowness(times, onEffect);
 
+    /// <summary>Sets how much longer than usual messages on a link take.</summary>
+    internal void Delay(int from, int to, Duration delay) => LinkOf(from, to).Delay = delay;
+
     /// <summary>Sets how many of 1000 messages are lost.</summary>
     internal void SetBurstLoss(int perMille, Action? onEffect = null)
     {
@@ -342,6 +345,8 @@ public sealed partial class SimNetwork
 
         public int Slowness { get; private set; } = 1;
 
+        public Duration Delay { get; set; }
+
         public int? BytesPerSecond { get; private set; }
 
         public long FreeAt { get; set; }
@@ -397,6 +402,7 @@ public sealed partial class SimNetwork
             IsBlocked = IsBulkStalled = false;
             Cuts = 0;
             Slowness = 1;
+            Delay = Duration.Zero;
             BytesPerSecond = null;
             FreeAt = 0;
             Array.Clear(LastArrival);

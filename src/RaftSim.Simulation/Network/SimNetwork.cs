@@ -145,7 +145,7 @@ public sealed partial class SimNetwork
     public bool IsBlocked(int from, int to) => _side[from] != _side[to] || _links[from]?[to]?.IsCut == true;
 
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
-    internal bool IsSlow(int from, int to) => Slowness > 1 || _links[from]?[to]?.Slowness > 1;
+    internal bool IsSlow(int from, int to) => Slowness > 1 || _links[from]?[to] is { Slowness: > 1 } or { Delay.Nanos: > 0 };
 
     /// <summary>Removes an arriving message from the network; returns false if it does not arrive after all.</summary>
     internal bool TryReceive(int slot, out int from, out Envelope envelope)
@@ -235,7 +235,7 @@ public sealed partial class SimNetwork
 
         long now = Occupy(link, envelope, bytes);
         int slowness = Math.Max(link.Slowness, Slowness);
-        Duration delay = ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowness) + late;
+        Duration delay = ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowness) + late + link.Delay;
         if (Fires(draw.PerMille(MessageKey.IsSlow, options.SlowPerMille), FaultKind.Delay, link, envelope))
         {
             delay += draw.Around(MessageKey.SlowDelay, options.SlowMean);

@@ -63,7 +63,7 @@ internal sealed class NomadStage : Stage
 
     public override Duration HealthInterval => NomadAutopilot.HealthInterval;
 
-    public override Configuration? LastVotes => _disks[0]!.Tip.Votes;
+    public override Configuration LastVotes => _disks[0]!.Tip.Votes;
 
     public override LogIndex Committed => _site.Commits.Progress;
 

@@ -42,6 +42,12 @@ internal sealed record ScenarioCluster
     public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
         && Timing == ScenarioTiming.Default;
 
+    /// <summary>Whether the lines say who has no vote. Every other server that is no replica then has one.</summary>
+    public bool ListsVotes => Servers.Any(static server => server.Waiting is not null);
+
+    /// <summary>Whether the lines describe one moment of the cluster's life. Autopilot changes nothing before it.</summary>
+    public bool IsSnapshot => Leader is not null || ListsVotes;
+
     /// <summary>The settings that the first leader writes.</summary>
     public AutopilotConfig Config
     {
@@ -129,9 +135,9 @@ internal sealed record ScenarioCluster
         ? new()
         : new()
         {
-            Configure = (server, options) => Configure(server, servers - Added, options),
+            Configure = (server, options) => Enlist(server, servers - Added, Configure(server, servers - Added, options)),
             Newcomers = Added,
-            NewcomersJoin = Added > 0,
+            NewcomersJoin = Added > 0 || ListsVotes,
         };
 
     private static int MajorOf(string version)
@@ -153,6 +159,20 @@ internal sealed record ScenarioCluster
         Meta = TagsOf(server, founders) is { Count: > 0 } tags ? tags : options.Meta,
         InitialAutopilot = Config,
     };
+
+    // The voters form the cluster, and the members without a vote join it.
+    private ServerOptions Enlist(int server, int founders, ServerOptions options)
+    {
+        if (!ListsVotes || server >= founders)
+        {
+            return options;
+        }
+
+        ListedPeer[] voters = [.. options.Peers.Where((_, peer) => At(peer).Votes)];
+        return At(server).Votes
+            ? options with { Peers = voters }
+            : options with { Peers = [options.Peers[server]], Join = [.. voters.Select(static voter => voter.Address)] };
+    }
 
     /// <summary>Returns the tags by which autopilot knows a server's zone, upgrade version and kind.</summary>
     public IReadOnlyDictionary<string, string> TagsOf(int server, int founders)

@@ -26,12 +26,12 @@ internal sealed partial class ScenarioParser
     private Problem? RequirePossible(ScenarioLine line)
     {
         ScenarioCluster cluster = Scenario.Cluster;
-        static bool Votes(ScenarioServer server) => server is { IsReplica: false, Waiting: null };
         return line.Words[0] switch
         {
-            "leads" when cluster.Leader is int leader && (cluster.At(leader).IsDown || !Votes(cluster.At(leader))) =>
+            "leads" when cluster.Leader is int leader && (cluster.At(leader).IsDown || !cluster.At(leader).Votes) =>
                 new("the leader must be up and have a vote", line.Words[1]),
-            "waiting" when !Enumerable.Range(0, Founders).Select(cluster.At).Any(Votes) => "at least one server must have a vote",
+            "waiting" when !Enumerable.Range(0, Founders).Any(server => cluster.At(server).Votes) =>
+                "at least one server must have a vote",
             "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Check(),
             _ => null,
         };

@@ -23,4 +23,7 @@ internal sealed record ScenarioServer
 
     /// <summary>For a member without a vote, how long it has been healthy; null if it has its vote by the policy.</summary>
     public Duration? Waiting { get; init; }
+
+    /// <summary>Whether no line denies it a vote.</summary>
+    public bool Votes => !IsReplica && Waiting is null;
 }

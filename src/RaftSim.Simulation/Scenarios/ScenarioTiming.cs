@@ -14,6 +14,9 @@ internal sealed record ScenarioTiming
     private static readonly Duration _timeMin = Duration.Milliseconds(1);
     private static readonly Duration _timeMax = Duration.Seconds(3600);
 
+    private static readonly ServerOptions _plain =
+        new() { Name = "s0", Address = new("s0:1"), Peers = [new("s0", new("s0:1"))], WallClockOrigin = default };
+
     private static readonly string[] _ofRaftSim =
     [
         nameof(ElectionTimeout), nameof(HeartbeatInterval), nameof(FailureTimeout), nameof(AutopilotStateInterval),
@@ -45,6 +48,13 @@ internal sealed record ScenarioTiming
 
     /// <summary>Nomad's <c>leave_on_terminate</c>: a server that gets SIGTERM leaves the cluster.</summary>
     public bool? LeaveOnTerminate { get; init; }
+
+    /// <summary>How many times as long as its default the slowest of RaftSim's timeouts is, rounded up; at least 1.</summary>
+    public long Slowness => new[]
+    {
+        (ElectionTimeout, _plain.ElectionTimeout), (FailureTimeout, _plain.FailureTimeout),
+        (AutopilotStateInterval, _plain.AutopilotStateInterval), (AutopilotReconcileInterval, _plain.AutopilotReconcileInterval),
+    }.Max(static ((Duration? Given, Duration Usual) time) => (((time.Given ?? time.Usual).Nanos - 1) / time.Usual.Nanos) + 1);
 
     /// <summary>Changes one setting of a product. Returns the problem if it is invalid.</summary>
     public static Problem? TryRead(string setting, Product product, ref ScenarioTiming timing)
@@ -91,12 +101,7 @@ internal sealed record ScenarioTiming
     };
 
     /// <summary>Returns the problem if a RaftSim server would refuse these settings.</summary>
-    public Problem? Check()
-    {
-        ServerAddress address = new("s0:1");
-        ServerOptions plain = new() { Name = "s0", Address = address, Peers = [new("s0", address)], WallClockOrigin = default };
-        return ApplyTo(plain).Problems() is [string first, ..] ? first : null;
-    }
+    public Problem? Check() => ApplyTo(_plain).Problems() is [string first, ..] ? first : null;
 
     /// <summary>Returns the given settings of a product in the form that the parser accepts; empty if there are none.</summary>
     public string Write(Product product)

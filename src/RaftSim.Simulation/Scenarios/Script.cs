@@ -1,4 +1,6 @@
+using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -22,6 +24,11 @@ internal sealed class Script(Stage stage)
     {
         StartedAt = stage.Now;
         _duration = duration;
+        if (stage.Scenario.Cluster.IsSnapshot)
+        {
+            stage.Later(stage.Scenario.DescribedAt < duration ? stage.Scenario.DescribedAt : duration, () => Attempt(ReachDescribed));
+        }
+
         foreach (ScenarioStep step in stage.Scenario.Steps)
         {
             stage.Later(step.At, () => Carry(step));
@@ -118,6 +125,40 @@ internal sealed class Script(Stage stage)
 
             return why is not null;
         });
+    }
+
+    // Faults of the seed may strike before that moment.
+    private void ReachDescribed()
+    {
+        stage.ReachDescribed();
+        string[] differences = stage.Scenario.Faults.Kinds.Count > 0 ? [] : [.. Differences()];
+        if (differences.Length > 0)
+        {
+            throw ScenarioVerb.Failure($"the cluster cannot start as described: {StoryText.Join(differences)}");
+        }
+    }
+
+    private IEnumerable<string> Differences()
+    {
+        ScenarioCluster cluster = stage.Scenario.Cluster;
+        if (cluster.Leader is int wanted && stage.Leader != wanted)
+        {
+            yield return $"{stage.NameOf(wanted)} is not the leader";
+        }
+
+        Configuration votes = stage.Votes ?? stage.LastVotes;
+        for (int server = 0; server < stage.ServerCount - cluster.Added; server++)
+        {
+            bool isVoter = votes.IsVoter(stage.IdOf(server));
+            if (!votes.Contains(stage.IdOf(server)))
+            {
+                yield return $"{stage.NameOf(server)} is no member";
+            }
+            else if (cluster.ListsVotes && !cluster.At(server).IsReplica && isVoter != cluster.At(server).Votes)
+            {
+                yield return $"{stage.NameOf(server)} has {(isVoter ? "a" : "no")} vote";
+            }
+        }
     }
 
     private void Carry(ScenarioStep step)

@@ -55,7 +55,7 @@ internal abstract class Stage
     public abstract Duration ElectionTimeout { get; }
 
     /// <summary>The configuration that the servers have stored when the clock starts, for a start without a leader.</summary>
-    public abstract Configuration? LastVotes { get; }
+    public abstract Configuration LastVotes { get; }
 
     /// <summary>The highest index that any server has committed.</summary>
     public abstract LogIndex Committed { get; }
@@ -109,6 +109,11 @@ internal abstract class Stage
 
     /// <summary>Returns what is wrong with a server's disk.</summary>
     public virtual Trouble DiskTroubleOf(int server) => Trouble.None;
+
+    /// <summary>Handles the moment that the lines about the cluster describe, before any event at that time.</summary>
+    public virtual void ReachDescribed()
+    {
+    }
 
     /// <summary>Lets the run go on after its end.</summary>
     public abstract void RunFor(Duration span);

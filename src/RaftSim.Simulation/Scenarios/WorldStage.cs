@@ -30,7 +30,7 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override Duration ElectionTimeout => world.At(0).Options.ElectionTimeout;
 
-    public override Configuration? LastVotes =>
+    public override Configuration LastVotes =>
         Enumerable.Range(0, ServerCount).Select(world.Status).MaxBy(static status => status.ConfigurationIndex).Configuration;
 
     public override LogIndex Committed => world.Committed;
@@ -60,6 +60,8 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
         { DiskSlowness: > 1 } => Trouble.SlowDisk,
         _ => Trouble.None,
     };
+
+    public override void ReachDescribed() => new WorldStart(this).Release();
 
     // The trace and the record end where the scenario does.
     public override void RunFor(Duration span)
@@ -103,8 +105,7 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override void MendLink(int one, int other) => world.MendLink(one, other);
 
-    public override void Delay(int one, int other, Duration oneWay) =>
-        throw ScenarioVerb.Failure("delay is not supported for RaftSim's servers");
+    public override void Delay(int one, int other, Duration oneWay) => world.DelayLink(one, other, oneWay);
 
     public override void Heal() => world.Heal();
 

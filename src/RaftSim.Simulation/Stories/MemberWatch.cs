@@ -110,6 +110,16 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         }
     }
 
+    /// <summary>Notes the servers that autopilot has removed before the clock started.</summary>
+    public void NoteAbsent()
+    {
+        foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsHere(server) && Find(server) is null))
+        {
+            notes.Add(StoryEventKind.Remark, $"{Who} is down, and no longer count{Singular} as a member", server, " absent");
+            _removed.Add(server);
+        }
+    }
+
     /// <summary>Notes how a committed configuration differs from the one before.</summary>
     public void Look(Configuration votes)
     {

@@ -85,14 +85,15 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
         TimeRange waits = TimeRange.Of(survivors.Select(static run => RunStory.Round(run.Standstill)));
         bool isRepeated = Array.Exists(
             survivors, static run => run.Events.Count(static one => one.Kind == StoryEventKind.WritesStop) > 1);
-        string each = isRepeated ? " at a time" : "";
         return waits switch
         {
             { Latest.Nanos: 0 } => "writes do not stop",
-            _ when waits.Earliest == waits.Latest => $"writes stop for {(isRepeated ? "up to " : "")}{waits.Latest}{each}",
-            { Median.Nanos: 0 } => $"writes do not stop in the median run, and stop for {waits.Latest} at most{each}",
-            _ => $"writes stop for {waits.Median} in the median run and for {waits.Latest} at most{each}",
+            _ when waits.Earliest == waits.Latest => $"writes stop for {Each(waits.Latest)}",
+            { Median.Nanos: 0 } => $"writes do not stop in the median run, and stop for {waits.Latest} at most",
+            _ => $"writes stop for {Each(waits.Median)} in the median run and for {waits.Latest} at most",
         };
+
+        string Each(Duration wait) => isRepeated ? $"up to {wait} at a time" : wait.ToString();
     }
 
     // Names servers only if they are the same in all of these runs.

@@ -40,13 +40,10 @@ internal sealed class StoryTeller
     /// <summary>Handles the start of the run.</summary>
     public void Begin()
     {
-        if (_stage.Leader is null && _stage.LastVotes is { } votes)
-        {
-            _members.Look(votes);
-        }
-
+        _members.Look(_stage.Votes ?? _stage.LastVotes);
         Look();
         _notes.IsOpen = _isListening = true;
+        _members.NoteAbsent();
         if (_stage.Leader is null)
         {
             _notes.Add(StoryEventKind.NoLeader, "there is no leader");

@@ -19,9 +19,10 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     private static readonly Duration _noticeable = Duration.Seconds(1);
 
     private Duration? _since;
+    private bool _hadNoLeader;
     private LogIndex _committed;
 
-    /// <summary>The longest outage; zero if every write completed before the next look.</summary>
+    /// <summary>The longest outage; zero if there always was a leader, and no write waited for more than two looks.</summary>
     public Duration Longest { get; private set; }
 
     /// <summary>When writes stopped for good; null if they did not.</summary>
@@ -33,7 +34,12 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     /// <summary>Notes that a caller tries a write.</summary>
     public void Sent()
     {
-        Look(stage.Leader);
+        // A time without a leader is measured from look to look, and the outage must cover it.
+        if (!_hadNoLeader)
+        {
+            Look(stage.Leader);
+        }
+
         _since ??= stage.SinceStart;
     }
 
@@ -43,11 +49,17 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
         if (leader is null)
         {
             _since ??= stage.SinceStart;
+            _hadNoLeader = true;
         }
         else if (stage.Committed > _committed && _since is { } since)
         {
-            _since = null;
-            Note(since, stage.SinceStart, hasEnded: true);
+            // A write that was under way at one look is seen to complete only at the next.
+            if (_hadNoLeader || stage.SinceStart - since > Script.LookEvery * 2)
+            {
+                Note(since, stage.SinceStart, hasEnded: true);
+            }
+
+            (_since, _hadNoLeader) = (null, false);
         }
 
         _committed = stage.Committed;
@@ -69,7 +81,6 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     public void End()
     {
         Duration end = stage.SinceStart;
-        bool isLeaderless = stage.Leader is null;
         Duration? resumed = AwaitCommits(end + Duration.Seconds(10) + (stage.ElectionTimeout * 10));
         Duration since = _since ?? end;
         if (resumed is not { } at)
@@ -77,7 +88,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
             LostAt = since;
             Note(since, end, hasEnded: false);
         }
-        else if (isLeaderless || at - since >= _noticeable)
+        else if (_hadNoLeader || at - since >= _noticeable)
         {
             ResumedAfterEnd = at - end;
             Note(since, at, hasEnded: false);
@@ -117,7 +128,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     private void Note(Duration since, Duration until, bool hasEnded)
     {
         Duration wait = until - since;
-        Longest = wait > Longest && wait >= Script.LookEvery ? wait : Longest;
+        Longest = wait > Longest ? wait : Longest;
         if (wait < _noticeable && LostAt is null)
         {
             return;

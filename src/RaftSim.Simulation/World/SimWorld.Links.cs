@@ -104,6 +104,16 @@ public sealed partial class SimWorld
         Say($"connection between s{one} and s{other} breaks");
     }
 
+    /// <summary>Adds a time to every message between two servers, in both directions. Zero ends it.</summary>
+    internal void DelayLink(int one, int other, Duration oneWay)
+    {
+        foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(one, other), (other, one)])
+        {
+            Network.Delay(from, to, oneWay);
+            Handicap(FaultKind.Delay, from, to, oneWay > Duration.Zero, $"takes {oneWay} longer");
+        }
+    }
+
     // Records faults that are not visible as cut links, for the checkers that judge whether any server is left out.
     private void Handicap(FaultKind kind, int from, int to, bool isOn, string what)
     {

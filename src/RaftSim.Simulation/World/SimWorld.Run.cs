@@ -1,5 +1,6 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
+using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
@@ -99,7 +100,11 @@ public sealed partial class SimWorld
     // Faults and work from now on.
     private void Begin(Duration duration)
     {
-        AwaitRest();
+        if (Stage is { Scenario.StartsSettled: true })
+        {
+            new WorldStart(Stage).Prepare();
+        }
+
         _duration = duration;
         Duration planned = _planned ?? duration;
         _injector = new FaultInjector(this, _plan, planned);

@@ -1,16 +1,10 @@
-using RaftSim.Autopilot;
-using RaftSim.Raft;
-using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation;
 
-// What scenarios need of a world: a cluster at rest, new servers and upgrades.
+// What scenarios need of a world: new servers and upgrades.
 public sealed partial class SimWorld
 {
-    private static readonly Duration _formationMax = Duration.Seconds(60);
-    private static readonly Duration _restMax = Duration.Seconds(600);
-
     /// <summary>The world as the stage of its scenario; null if it has no scenario.</summary>
     internal WorldStage? Stage { get; private set; }
 
@@ -68,43 +62,6 @@ public sealed partial class SimWorld
         else
         {
             _injector!.RestartLater(server, down);
-        }
-    }
-
-    // Waits for a stable cluster: the votes follow the policy, and autopilot has run for long enough to apply the
-    // stabilization time to newcomers.
-    private void AwaitRest()
-    {
-        if (Stage?.Scenario is not { StartsSettled: true } scenario)
-        {
-            return;
-        }
-
-        RunUntil(() => Leader is int leader && Status(leader).HasCommittedThisTerm, _formationMax);
-        foreach (SimServer server in _servers.Where(server => scenario.Cluster.At(server.Number).IsDown))
-        {
-            Kill(server.Number);
-        }
-
-        ServerOptions options = _servers[0].Options;
-        AutopilotConfig config = options.InitialAutopilot;
-        Duration stable = options.AutopilotReconcileInterval > config.ServerStabilizationTime
-            ? options.AutopilotReconcileInterval
-            : config.ServerStabilizationTime;
-        Duration end = Now + _restMax;
-        Duration since = Now;
-        (int? Leader, Configuration? Votes) last = default;
-        while (Now < end)
-        {
-            RunFor(Duration.Seconds(1));
-            (int? Leader, Configuration? Votes) now = (Leader, Leader is int leader ? Status(leader).Configuration : null);
-            since = now == last && now.Leader is not null ? since : Now;
-            last = now;
-            bool isHealthy = now.Leader is int healthy && Node(healthy).AutopilotState is { Healthy: true };
-            if (Now - since > stable + (options.AutopilotStateInterval * 2) && (isHealthy || Now - since > _formationMax))
-            {
-                return;
-            }
         }
     }
 }

@@ -20,6 +20,9 @@ internal sealed class LeaderAutopilot(
     /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
     public AutopilotState? State => Driver.State;
 
+    /// <summary>Whether autopilot only checks health for now. Only the simulator sets this, before a scenario begins.</summary>
+    public bool IsHeld { get; set; }
+
     // Switches off the settings that need servers without a vote, if the engine does not support such servers.
     private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
@@ -44,7 +47,8 @@ internal sealed class LeaderAutopilot(
     {
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
-        return _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
+        AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
+        return IsHeld ? inputs with { ReconciliationEnabled = false } : inputs;
     }
 
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>

@@ -1,0 +1,113 @@
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Simulation.Tests.Stories;
+
+/// <summary>Tests verdicts and summaries in the cases in which they are easily wrong.</summary>
+public sealed class HonestStoryTests
+{
+    // Goal: the wait for writes includes the time in which no server could be asked, and that without any caller.
+    [Theory]
+    [InlineData("")]
+    [InlineData("requests none")]
+    [InlineData("product nomad")]
+    public void A_power_failure_counts_as_a_wait(string line)
+    {
+        RunStory story = Tell($"{line}\nfor 50s\nat 10s crash all\nat 40s restart s0 s1");
+        Assert.InRange(story.Standstill, Duration.Seconds(30), Duration.Seconds(40), Comparer<Duration>.Default);
+        Assert.Equal($"The cluster survives in this run; writes stop for {RunStory.Round(story.Standstill)}.", Verdict(story));
+    }
+
+    // Goal: callers of a server that is cut off do not make the cluster look stopped.
+    [Fact]
+    public void Writes_go_on_while_a_minority_is_cut_off() => Assert.Equal(
+        "The cluster survives in this run; writes do not stop.",
+        Verdict(Tell("servers 5\nleads s0\nfor 40s\nat 1s isolate s3 s4")));
+
+    // Goal: what happens just after the end decides: an election is no loss, and a leader without a majority is one.
+    [Theory]
+    [InlineData("raftsim")]
+    [InlineData("nomad")]
+    public void The_verdict_does_not_depend_on_the_moment_of_the_end(string product)
+    {
+        RunStory electing = Tell($"product {product}\nfor 5s\nat 5s kill leader");
+        Assert.Equal(StoryHealth.NoLeader, electing.Lines[^1].Health);
+        Assert.Contains(". Writes would resume ", electing.Lines[^1].Text, StringComparison.Ordinal);
+        Assert.True(electing.Survives);
+
+        RunStory doomed = Tell($"product {product}\nleads s0\nfor 5s\nat 5s kill s1 s2");
+        Assert.Equal(0, doomed.Leader);
+        Assert.Equal("The cluster is lost in this run: writes stop at 5s and do not resume.", Verdict(doomed));
+    }
+
+    // Goal: a cluster that starts again without its data has not survived, and that is no bug.
+    [Theory]
+    [InlineData("raftsim")]
+    [InlineData("nomad")]
+    public void Wiped_disks_lose_the_cluster(string product) => Assert.StartsWith("The cluster is lost in this run: ",
+        Verdict(Tell($"product {product}\nfor 20s\nat 1s wipe all\nat 2s restart all")), StringComparison.Ordinal);
+
+    // Goal: the summary tells servers that recovered from those that were removed, and from trouble that goes unreported.
+    [Theory]
+    [InlineData("at 1s kill s2", "The cluster ends without s2, which was removed, in this run. The remaining servers are healthy,")]
+    [InlineData("at 1s pause s2 8s\nautopilot MinQuorum=3", "All servers are healthy again in this run, from ")]
+    [InlineData("at 1s full-disk s2", "The cluster looks healthy at the end in this run, although s2 has a full disk.")]
+    [InlineData("at 1s pause s2 100ms\nat 9s full-disk s2\nat 12s free-disk s2",
+        "The cluster looks healthy throughout in this run, even while s2 has a full disk.")]
+    [InlineData("at 1s transfer leader s0", "All servers stay healthy in this run.")]
+    [InlineData("at 1s kill s2\nautopilot MinQuorum=3", "The cluster is unhealthy at the end in this run.")]
+    public void The_summary_says_how_the_run_ends(string lines, string summary) => Assert.StartsWith(
+        summary, Assert.Single(new WhatIfAnswer([Tell($"leads s0\nfor 25s\n{lines}")]).Summary), StringComparison.Ordinal);
+
+    // Goal: every change of leader has its true reason.
+    [Theory]
+    [InlineData("at 1s kill s0", "because s0 is down.")]
+    [InlineData("at 1s pause s0 9s", "because s0 is paused.")]
+    [InlineData("at 1s isolate s0", "because s0 has lost contact with a majority.")]
+    [InlineData("at 1s stall-disk s0 9s", "because s0 has a stalled disk.")]
+    [InlineData("at 1s transfer s0 s1", "s1 becomes the leader at the operator's request.")]
+    [InlineData("at 1s remove s0 s0", "because s0 is no longer a member.")]
+    [InlineData("at 1s kill s1 s2", "s0 stops leading because it has lost contact with a majority. There is no leader.")]
+    [InlineData("at 1s add 3 version 2.0.0\nfor 60s", "at autopilot's request, because s0 runs 0.1.0, and the cluster is upgrading")]
+    public void A_change_of_leader_has_its_reason(string lines, string reason) => Assert.Contains(reason,
+        TextOf(Tell($"leads s0\n{lines}{(lines.Contains("for ", StringComparison.Ordinal) ? "" : "\nfor 8s")}")),
+        StringComparison.Ordinal);
+
+    // Goal: a story says when dead servers still look healthy, in their own names.
+    [Fact]
+    public void Dead_servers_of_Nomad_still_look_healthy() => Assert.Contains(
+        "s2 and a.b-c are down, but still look healthy.",
+        TextOf(Tell("product nomad\nservers s1 s2 s3 s4 a.b-c\nleads s1\nfor 20s\nat 1s kill s2 a.b-c")),
+        StringComparison.Ordinal);
+
+    // Goal: runs have the same outcome only if the same things happen as often; the worst is the usual only at the same times.
+    [Fact]
+    public void The_same_outcome_means_the_same()
+    {
+        const string Cluster = "leads s0\nfor 40s\nautopilot CleanupDeadServers=false\n";
+        RunStory once = Tell(Cluster + "at 1s pause s2 8s");
+        Assert.Equal(1, new WhatIfAnswer([once, Tell(Cluster + "at 1s pause s2 8s\nat 20s pause s2 8s")]).UsualCount);
+        Assert.True(new WhatIfAnswer([once, Tell(Cluster + "at 1s pause s1 8s")]).IsWorstUsual);
+
+        WhatIfAnswer later = new([once, once with { Seed = 2 }, Tell(Cluster + "at 1s pause s2 20s")]);
+        Assert.Equal((3, false), (later.UsualCount, later.IsWorstUsual));
+        StoryLine back = later.Usual.Lines.Single(static line => line.Text is "s2 is healthy again.");
+        Assert.InRange(
+            later.TimesOf(back).Latest - later.TimesOf(back).Earliest, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
+    }
+
+    // Goal: a long story loses no action, and only the flapping of health is folded.
+    [Fact]
+    public void Only_flapping_is_left_out()
+    {
+        RunStory story = Tell("servers 5\nleads s0\nfor 2m\nat 1s slow-link s0 s3 1500\nat 1s slow-link s0 s4 1500\nat 110s kill s1");
+        Assert.True(story.ShortLines.Count < story.Lines.Count);
+        Assert.Contains(story.ShortLines, static line => line.Text.StartsWith("The health goes on ", StringComparison.Ordinal));
+        Assert.Contains(story.ShortLines, static line => line.Text.Contains("s1 is killed.", StringComparison.Ordinal));
+    }
+
+    private static RunStory Tell(string lines) => SimScenario.Parse(lines).TellUnless(null, 1);
+
+    private static string Verdict(RunStory story) => new WhatIfAnswer([story]).Verdict;
+
+    private static string TextOf(RunStory story) => string.Join(' ', story.Lines.Select(static line => line.Text));
+}
