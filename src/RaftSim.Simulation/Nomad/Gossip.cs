@@ -55,9 +55,11 @@ internal sealed class Gossip
     {
         Spread(Members.Of(_process.Number)!);
         Begin(interval => interval + Agenda.Below(interval), isMidway: false);
+        bool isFirst = true;
         _process.Tick(Agenda.Now, _reconnectInterval, () =>
         {
-            bool isAlone = Members.All.Count() == 1;
+            bool isAlone = isFirst || Members.All.Count() == 1;
+            isFirst = false;
             foreach (int other in Enumerable.Range(0, isAlone ? _servers : 0).Where(other => other != _process.Number))
             {
                 Exchange(other);

@@ -12,6 +12,7 @@ internal sealed class NomadAgent
     private const int RoundsPerReconcile = 6;
 
     private static readonly Duration _reconcileInterval = Duration.Seconds(60);
+    private static readonly Duration _startMax = Duration.Seconds(1);
     private static readonly Duration _leaveDelay = Duration.Seconds(1);
     private static readonly Duration _leaveTimeout = Duration.Seconds(5);
 
@@ -47,11 +48,11 @@ internal sealed class NomadAgent
     /// <summary>The health that it reports as a leader.</summary>
     public AutopilotState? Health => _autopilot?.State;
 
-    /// <summary>Starts a new process.</summary>
+    /// <summary>Starts a new process, which joins within a second.</summary>
     public void Start()
     {
         Elections.Follow(_disk.Term);
-        Gossip.Join();
+        Process.After(Process.Agenda.Below(_startMax), Gossip.Join);
     }
 
     /// <summary>Starts as a server that has run for long.</summary>

@@ -16,6 +16,8 @@ internal sealed class NomadStage : Stage
 
     // Long enough for the first check of health.
     private static readonly Duration _warmUp = Duration.Seconds(4);
+    private static readonly Duration _shortestGap = Duration.Seconds(1) / 5;
+    private static readonly Duration _longestGap = Duration.Seconds(1) / 3;
     private static readonly Duration _holdTimeout = Duration.Seconds(5);
 
     private readonly Agenda _agenda;
@@ -94,7 +96,9 @@ internal sealed class NomadStage : Stage
     {
         RunFor(_warmUp);
         Script.Begin(Scenario.Duration);
-        if (Scenario.RequestGap is { Nanos: > 0 } gap)
+
+        // The rate decides when a dead server is MaxTrailingLogs behind. If it is not known, runs must differ in it.
+        if ((Scenario.RequestGap ?? _shortestGap + _agenda.Below(_longestGap - _shortestGap)) is { Nanos: > 0 } gap)
         {
             WriteEvery(gap);
         }

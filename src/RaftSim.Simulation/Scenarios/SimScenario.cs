@@ -151,7 +151,7 @@ public sealed record SimScenario
         SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = gap };
         if (Cluster.Product != Product.RaftSim)
         {
-            NomadStage model = new(asked, isCancelled);
+            NomadStage model = new(asked with { RequestGap = RequestGap }, isCancelled);
             model.Teller = new(model);
             return model.Teller.End(seed, model.Play());
         }
