@@ -11,6 +11,9 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <param name="question">The question that went wrong.</param>
 internal sealed class Remedies(AskedQuestion question)
 {
+    // Longer runs would keep the user waiting for advice that no operator follows.
+    private static readonly Duration _spacingMax = Duration.Seconds(1800);
+
     private readonly ScenarioCluster _cluster = question.Scenario.Cluster;
     private readonly AutopilotConfig _config = question.Scenario.Cluster.Config;
 
@@ -24,7 +27,8 @@ internal sealed class Remedies(AskedQuestion question)
     {
         Duration usual = Duration.Seconds(question.Product == Product.RaftSim ? 30 : 60);
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
-        Duration[] times = [.. ((Duration[])[usual, usual * 2, usual * 4, needed > usual * 4 ? needed : usual]).Distinct()];
+        Duration[] times = [usual, usual * 2, usual * 4];
+        times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
         yield return Kind("more time between the steps", times, static time => new(
             $"wait at least {time} before each step that takes servers out",
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));

@@ -61,7 +61,7 @@ internal static class RollingPlan
         void Step(string text, Duration wait)
         {
             lines.Add(new(now, text));
-            now += wait;
+            now = TimedLine.Bounded(now + wait);
         }
     }
 
@@ -72,7 +72,7 @@ internal static class RollingPlan
         : Duration.Seconds(90);
 
     /// <summary>A time within which autopilot promotes a new server, if it may: 30s for RaftSim's defaults.</summary>
-    public static Duration TimeToPromote(ScenarioCluster cluster) => cluster.Config.ServerStabilizationTime
+    public static Duration TimeToPromote(ScenarioCluster cluster) => TimedLine.Bounded(cluster.Config.ServerStabilizationTime)
         + (cluster.Product == Product.RaftSim ? TwoRounds(cluster) : Duration.Seconds(50));
 
     private static Duration TwoRounds(ScenarioCluster cluster)

@@ -1,3 +1,4 @@
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -19,6 +20,9 @@ internal sealed record TimedLine(Duration At, string Text)
     /// <summary>Whether it takes servers out of service.</summary>
     public bool IsOutage => Verb is "stop" or "kill" or "crash" or "wipe" or "pause" or "isolate" or "partition" or "upgrade"
         or "readdress" or "stall-disk" or "full-disk";
+
+    /// <summary>Keeps sums of times from overflowing. A time that is too long for the parser stays too long.</summary>
+    public static Duration Bounded(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
     /// <summary>Splits any line of the language.</summary>
     public static string[] WordsOf(string text) => ScenarioLine.ReadAll(text).Single().Words;

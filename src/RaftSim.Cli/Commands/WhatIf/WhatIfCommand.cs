@@ -110,7 +110,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     {
         if (parsed.GetValue(WhatIfOptions.Save) is { } file)
         {
-            string[] comments = [question.Title.Length > 0 ? question.Title : "A cluster", .. subject.Found, .. subject.Assumed];
+            string title = question.Title.Length > 0 ? question.Title : "A saved cluster";
+            string[] comments = [title, .. subject.Found, .. subject.Assumed];
             string lines = question.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
             string head = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
             Write("--save", file, $"{head}settled\n{lines}");

@@ -57,8 +57,7 @@ internal sealed class WhatIfPage
 
     private void Add(WhatIfSubject subject)
     {
-        (string Heading, IReadOnlyList<string> Sentences)[] lists = [("Found", subject.Found), ("Assumed", subject.Assumed)];
-        foreach ((string heading, IReadOnlyList<string> sentences) in lists.Where(static list => list.Sentences.Count > 0))
+        foreach ((string heading, IReadOnlyList<string> sentences) in subject.Lists)
         {
             Add("h2", heading);
             _html.Append("<ul>\n");

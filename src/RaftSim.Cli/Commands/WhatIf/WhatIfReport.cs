@@ -9,8 +9,7 @@ internal sealed class WhatIfReport(Terminal terminal)
     /// <summary>Prints what was found in a running cluster, and what was assumed.</summary>
     public void Print(WhatIfSubject subject)
     {
-        (string Heading, IReadOnlyList<string> Sentences)[] lists = [("Found", subject.Found), ("Assumed", subject.Assumed)];
-        foreach ((string heading, IReadOnlyList<string> sentences) in lists.Where(static list => list.Sentences.Count > 0))
+        foreach ((string heading, IReadOnlyList<string> sentences) in subject.Lists)
         {
             Say(heading, "underline");
             Say(sentences.Select(static sentence => $"  {sentence}"));

@@ -25,6 +25,10 @@ internal sealed record WhatIfSubject(string Source, string Text)
     /// <summary>What it has not reported, or what cannot be simulated, in sentences.</summary>
     public IReadOnlyList<string> Assumed { get; init; } = [];
 
+    /// <summary>Both lists with their headings, unless they are empty.</summary>
+    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists =>
+        new[] { ("Found", Found), ("Assumed", Assumed) }.Where(static list => list.Item2.Count > 0);
+
     /// <summary>Reads a file or an example, if one is named.</summary>
     public static WhatIfSubject Open(string? named, Terminal terminal)
     {
