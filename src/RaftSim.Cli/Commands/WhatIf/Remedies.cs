@@ -35,9 +35,13 @@ internal sealed class Remedies(AskedQuestion question)
         yield return Kind("one server at a time", times, static time => new(
             $"take the servers out one at a time, and wait {time} before each",
             arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
-        string program = question.Product == Product.RaftSim ? "raftsim" : "nomad";
+
+        // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
+        string commands = question.Product == Product.RaftSim
+            ? "'raftsim operator raft remove-peer'"
+            : "'nomad server force-leave' and then 'nomad operator raft remove-peer'";
         yield return new("removing dead servers first", [new(
-            $"remove dead servers with '{program} operator raft remove-peer' before the next one goes down",
+            $"remove dead servers before the next one goes down, with {commands}",
             static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
     }
 
