@@ -23,8 +23,8 @@ internal static class Pacing
         Duration? previous = isInFlux ? WhatIfSubject.Start : null;
         foreach (Moment moment in isSplit ? Split(question, moments) : moments)
         {
-            now = TimedLine.Bounded(now + moment.Gap);
-            now = moment.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now;
+            now += moment.Gap;
+            now = TimedLine.Bounded(moment.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
             previous = moment.HasAction ? now : previous;
             lines.AddRange(moment.Lines.Select(line => line with { At = now }));
         }
