@@ -38,7 +38,7 @@ internal sealed record AskedQuestion(WhatIfArguments Arguments, string Title, Si
     /// <param name="lines">The timed lines.</param>
     public AskedQuestion Changed(Option option, string change, SimScenario frame, IEnumerable<TimedLine> lines)
     {
-        string text = (frame with { Steps = [] }).ToString() + string.Join('\n', lines);
+        string text = $"{frame with { Steps = [] }}{string.Join('\n', lines)}";
         string given = option is Option<bool> ? option.Name : $"{option.Name} {Arguments.ValueOf(option)}";
         return SimScenario.TryRead(text, null, out SimScenario changed, out ScenarioMistake? mistake)
             ? this with { Title = WhatIfQuestion.Join(Title, change), Scenario = changed }

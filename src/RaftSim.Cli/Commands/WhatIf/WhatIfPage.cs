@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text;
 using RaftSim.Cli.Output;
@@ -45,7 +46,7 @@ internal sealed class WhatIfPage
         ]));
         foreach ((int place, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
         {
-            page._html.Append($"<section id=\"q{place + 1}\">\n");
+            page._html.Append(CultureInfo.InvariantCulture, $"<section id=\"q{place + 1}\">\n");
             page.Add("h2", check.Title);
             page.Add("p", check.Outcome!.Question.Title, "dim");
             page.Add(check.Outcome, "h3", ToneOf(check.Result));
