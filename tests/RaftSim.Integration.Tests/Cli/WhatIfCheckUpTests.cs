@@ -52,6 +52,16 @@ public sealed class WhatIfCheckUpTests : IDisposable
         "leader failed, tolerance skipped, one-more expected, zone skipped, rolling-reboot failed, replace-all failed",
         ResultsOf(await _shell.JsonAsync("what-if --check-up --servers 1 --seed 1 --no-advice", exit: 1)));
 
+    // Goal: a table that is wider than the terminal wraps, and keeps every result.
+    [Fact]
+    public async Task The_table_fits_a_terminal_of_80_columns()
+    {
+        await using FakeScreen screen = new();
+        await InProcess.EndAsync(
+            1, _shell.Folder, screen.Connect, WhatIfShell.Split("what-if --check-up --servers 1 --seed 1 --no-advice"));
+        Assert.Matches(@"(?s)\nThe leader dies +failed +lost in.* expected .*\nRolling reboot +failed ", screen.Text);
+    }
+
     // Goal: --from alone is a check-up, and the cluster that it saves gets the same one.
     [Fact]
     public async Task A_running_cluster_gets_a_check_up_without_a_question()

@@ -6,6 +6,9 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary>Prints answers: in colour on a terminal, and in plain lines elsewhere.</summary>
 internal sealed class WhatIfReport(Terminal terminal)
 {
+    // A table whose unwrapped columns are wider than the terminal is not drawn at all.
+    private const int UnwrappedMax = 16;
+
     /// <summary>Prints what was found in a running cluster, and what was assumed.</summary>
     public void Print(WhatIfSubject subject)
     {
@@ -31,7 +34,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         {
             Say("");
             Say(story.Heading, "underline");
-            Print(story.Titles, story.Rows, story.HealthColumn);
+            Print(story.Titles, [.. story.Rows], story.HealthColumn);
         }
 
         if (outcome.Answer.Count > 1)
@@ -67,7 +70,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         Say("");
         IEnumerable<string[]> rows = checkUp.Checks.Select(
             static check => (string[])[check.Title, check.Result, check.Verdict, check.WritesStop]);
-        Print(CheckUp.Titles, rows, coloured: 1);
+        Print(CheckUp.Titles, [.. rows], coloured: 1);
         Say("");
         Say("The story of each row", "underline");
         Say(checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"));
@@ -77,7 +80,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         }
     }
 
-    private void Print(string[] titles, IEnumerable<string[]> rows, int coloured)
+    private void Print(string[] titles, string[][] rows, int coloured)
     {
         if (terminal.Display is not { } display)
         {
@@ -86,8 +89,10 @@ internal sealed class WhatIfReport(Terminal terminal)
         }
 
         Table table = new Table().Border(TableBorder.None);
-        table.AddColumns([.. titles.Select(static title => new TableColumn(title).PadRight(2).NoWrap())]);
-        table.Columns[^1].NoWrap = false;
+        table.AddColumns([.. titles.Select((title, column) => new TableColumn(title)
+        {
+            NoWrap = Array.TrueForAll(rows, row => row[column].Length <= UnwrappedMax),
+        }.PadRight(2))]);
         foreach (string[] row in rows)
         {
             string colour = row[coloured] switch
