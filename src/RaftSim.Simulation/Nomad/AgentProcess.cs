@@ -26,7 +26,7 @@ internal sealed class AgentProcess(int number, Agenda agenda)
     /// <summary>Schedules an action of this process.</summary>
     public void After(Duration span, Action action) => agenda.After(span, action, this);
 
-    /// <summary>Calls a function at a time and then in every interval, until it returns false. Missed ticks are dropped.</summary>
+    /// <summary>Calls a function at a time and then periodically, until it returns false. Missed ticks are dropped.</summary>
     public void Tick(Duration first, Duration interval, Func<bool> tick) =>
         After(first - agenda.Now + agenda.Below(_jitter), () =>
         {

@@ -67,7 +67,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     }
 
     private AutopilotInputs Gather() =>
-        site.InputsOf(process.Number, reign.Tip, members.All, new(Now.Nanos), _firstStateTime);
+        NomadSite.InputsOf(process.Number, reign.Tip, members.All, new(Now.Nanos), _firstStateTime);
 
     private void Check(bool needsAll, Action? done)
     {
@@ -116,7 +116,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
             if (!server.Health.Healthy && State?.Find(id) is not { Health.Healthy: false })
             {
                 string why = AutopilotEngine.ExplainHealth(inputs, server);
-                site.Raise(new(ServerEventKind.HealthChanged, $"{AutopilotEngine.NameOf(server.Server)} is unhealthy: {why}", id));
+                site.Raise(new(ServerEventKind.HealthChanged, $"{server.Server.Name} is unhealthy: {why}", id));
             }
         }
 

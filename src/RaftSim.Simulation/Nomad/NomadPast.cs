@@ -74,13 +74,14 @@ internal sealed class NomadPast
     private void ApplyPolicy(int leader)
     {
         ServerStats stats = new(default, Tip.Term, Tip.Index);
-        AutopilotInputs inputs = _site.InputsOf(leader, Tip, Members, LeadsSince, LeadsSince) with
+        AutopilotInputs inputs = NomadSite.InputsOf(leader, Tip, Members, LeadsSince, LeadsSince) with
         {
             FetchedStats = [.. Members.Select(one => KeyValuePair.Create(one.Tags.Id, stats))],
         };
         AutopilotState? state = AutopilotEngine.ComputeState(inputs, null, _site.Promoter).State;
         ConfiguredServer[] servers = [.. Tip.Votes.Servers];
-        foreach (AutopilotAction action in AutopilotEngine.Reconcile(inputs with { Now = default }, state, _site.Promoter).Actions)
+        ReconcilePlan plan = AutopilotEngine.Reconcile(inputs with { Now = default }, state, _site.Promoter);
+        foreach (AutopilotAction action in plan.Actions)
         {
             int server = Tip.Votes.IndexOf(action.Server);
             if (action.Kind == AutopilotActionKind.TransferLeadership)

@@ -11,7 +11,8 @@ namespace RaftSim.Simulation.Nomad;
 /// <param name="Cluster">Their description.</param>
 /// <param name="Commits">What leaders have confirmed.</param>
 /// <param name="Raise">Reports an event of a leader's autopilot.</param>
-internal sealed record NomadSite(Wires Wires, int Servers, ScenarioCluster Cluster, CommitRecord Commits, Action<ServerEvent> Raise)
+internal sealed record NomadSite(
+    Wires Wires, int Servers, ScenarioCluster Cluster, CommitRecord Commits, Action<ServerEvent> Raise)
 {
     /// <summary>Raft's timeouts.</summary>
     public NomadTimeouts Timeouts => new(Cluster.Timing.RaftMultiplier ?? 1);
@@ -21,7 +22,8 @@ internal sealed record NomadSite(Wires Wires, int Servers, ScenarioCluster Clust
         Cluster.Product == Product.NomadEnterprise ? new AutopilotPromoter() : new StablePromoter();
 
     /// <summary>Returns what the autopilot of a leader knows, without statistics.</summary>
-    public AutopilotInputs InputsOf(int leader, LogTip tip, IEnumerable<Rumour> members, WallTime now, WallTime firstStateTime)
+    public static AutopilotInputs InputsOf(
+        int leader, LogTip tip, IEnumerable<Rumour> members, WallTime now, WallTime firstStateTime)
     {
         ConfiguredServer[] servers = [.. tip.Votes.Servers];
         ServerAddress address = NomadAddresses.Of(leader);

@@ -47,7 +47,8 @@ internal sealed class NomadStage : Stage
             (disk.Term, disk.Tip) = (past.Term, past.Tip);
         }
 
-        NomadAgent[] up = [.. past.Members.Where(static one => one.Status == GossipStatus.Alive).Select(one => Launch(one.About))];
+        NomadAgent[] up =
+            [.. past.Members.Where(static one => one.Status == GossipStatus.Alive).Select(one => Launch(one.About))];
         Array.ForEach(up, agent => agent.Resume(past));
     }
 
@@ -226,6 +227,8 @@ internal sealed class NomadStage : Stage
         Wires.Heal();
         Say("network heals");
     }
+
+    public override void ForceLeave(int server) => Leading?.Gossip.Members.Declare(server, GossipStatus.Left);
 
     public override void Request(int server, ServerRequest request) => Forward(server, request, Now + _holdTimeout);
 

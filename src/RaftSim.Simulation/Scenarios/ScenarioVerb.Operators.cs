@@ -60,6 +60,7 @@ internal sealed partial class ScenarioVerb
             if (stage.Leader is int leader && isReady)
             {
                 asked = dead.Dequeue();
+                stage.ForceLeave(asked.Value);
                 stage.Request(leader, new RemoveServerRequest(null, stage.AddressOf(asked.Value).Value));
             }
 

@@ -169,6 +169,9 @@ internal abstract class Stage
     /// <inheritdoc cref="SimWorld.Heal"/>
     public abstract void Heal();
 
+    /// <summary>Marks a dead server as left in gossip, so that no leader admits it again. Only Nomad needs that.</summary>
+    public virtual void ForceLeave(int server) { }
+
     /// <summary>Sends an operator's request to a server that is up.</summary>
     public abstract void Request(int server, ServerRequest request);
 }

@@ -29,7 +29,8 @@ public sealed class NomadRuleTests
     [InlineData("leads s2;at 0s expect leader s2")]
     [InlineData("servers 5;waiting s3 s4 healthy 1m;for 90s;at 10s kill s0 s1;expect no-leader")]
     [InlineData("servers 5;down s3 s4;for 90s;at 10s kill s0;expect no-leader")]
-    [InlineData("servers 4;autopilot ServerStabilizationTime=1h;waiting s0 healthy 59m;for 90s;at 55s expect voters 3;expect voters 4")]
+    [InlineData("servers 4;autopilot ServerStabilizationTime=1h;waiting s0 healthy 59m;"
+        + "for 90s;at 55s expect voters 3;expect voters 4")]
     public void The_described_state_holds_at_the_first_event(string lines) => AssertMet("product nomad;for 5s", lines);
 
     // Goal: a leader without a majority steps down within its lease, and a server that autopilot removed returns by gossip.
@@ -44,6 +45,7 @@ public sealed class NomadRuleTests
     [Theory]
     [InlineData("leads s0;at 1s transfer s1 s2;at 2s expect leader s2")]
     [InlineData("leads s0;for 90s;at 1s remove s0 s2;at 1100ms expect removed s2;expect voters 3")]
+    [InlineData("servers 5;leads s0;for 90s;at 1s kill s3 s4;at 2s remove-dead;at 35s expect servers 3;expect servers 3")]
     [InlineData("leads s0;for 70s;at 1s autopilot CleanupDeadServers=false;at 2s kill s1;expect voters 3")]
     [InlineData("leads s0;for 100s;at 1s wipe s1;at 6s restart s1;at 7s expect unhealthy within 4s;expect vote s1")]
     [InlineData("version 1.9.0;for 80s;at 1s upgrade all 1.10.0;expect version 1.10.0;expect voters 3;expect healthy")]
@@ -72,10 +74,12 @@ public sealed class NomadRuleTests
     public void A_run_depends_only_on_its_seed()
     {
         const string Lines = "servers 5;at 1s kill any 2";
-        string[] stories = [.. new ulong[] { 1, 1, 2 }.Select(seed => string.Join('\n', Tell("product nomad;for 60s", Lines, seed).Lines))];
+        string[] stories =
+            [.. new ulong[] { 1, 1, 2 }.Select(seed => string.Join('\n', Tell("product nomad;for 60s", Lines, seed).Lines))];
         Assert.Equal(stories[0], stories[1]);
         Assert.NotEqual(stories[0], stories[2]);
-        Assert.Throws<OperationCanceledException>(() => SimScenario.Parse("product nomad\nfor 8760h").TellUnless(static () => true, 1));
+        Assert.Throws<OperationCanceledException>(
+            () => SimScenario.Parse("product nomad\nfor 8760h").TellUnless(static () => true, 1));
     }
 
     private static void AssertMet(string defaults, string lines)

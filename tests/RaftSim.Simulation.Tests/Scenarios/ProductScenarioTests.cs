@@ -7,7 +7,8 @@ public sealed class ProductScenarioTests
 {
     // Goal: a saved question uses the servers' own names, and reads back as the same question.
     [Theory]
-    [InlineData("servers s1 s2 s3 s4;product Nomad;leads s2;down s4;waiting s1 healthy 3s", "down s4;leads s2;waiting s1 healthy 3s")]
+    [InlineData("servers s1 s2 s3 s4;product Nomad;leads s2;down s4;waiting s1 healthy 3s",
+        "down s4;leads s2;waiting s1 healthy 3s")]
     [InlineData("product Nomad Enterprise;timing Raft-Multiplier=5 leave_on_terminate=TRUE",
         "product nomad-enterprise;timing raft_multiplier=5 leave_on_terminate=true;for 3m0s")]
     [InlineData("for 20s;product nomad", "for 20s")]
@@ -39,7 +40,8 @@ public sealed class ProductScenarioTests
     public void A_given_cluster_brings_its_product()
     {
         SimScenario cluster = Parse("servers a b c;product nomad;timing raft_multiplier=2 leave_on_terminate=true;leads b");
-        Assert.True(SimScenario.TryRead("timing raft_multiplier=3\nleads s0\nat 2m stop a", cluster, out SimScenario asked, out _));
+        const string Question = "timing raft_multiplier=3\nleads s0\nat 2m stop a";
+        Assert.True(SimScenario.TryRead(Question, cluster, out SimScenario asked, out _));
         Assert.Equal((Product.Nomad, 1), (asked.Cluster.Product, asked.Cluster.Leader));
         Assert.Equal("raft_multiplier=3 leave_on_terminate=true", asked.Cluster.Timing.Write(Product.Nomad));
     }
@@ -70,7 +72,8 @@ public sealed class ProductScenarioTests
     // Goal: a question about Nomad never runs on RaftSim's servers by mistake.
     [Fact]
     public void A_question_about_Nomad_has_no_world() => Assert.StartsWith(
-        "product nomad: ", Assert.Throws<InvalidOperationException>(() => Parse("product nomad").Run()).Message, StringComparison.Ordinal);
+        "product nomad: ", Assert.Throws<InvalidOperationException>(() => Parse("product nomad").Run()).Message,
+        StringComparison.Ordinal);
 
     private static SimScenario Parse(string lines) => SimScenario.Parse(lines.Replace(';', '\n'));
 }

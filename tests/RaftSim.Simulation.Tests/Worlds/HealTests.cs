@@ -28,7 +28,8 @@ public sealed class HealTests
             Assert.Null(result.Violation);
 
             ScenarioStep StepAt(int step) => new(
-                Duration.Milliseconds(100 * step), step % 8 == 0 ? "heal" : "look", stage => Look(((WorldStage)stage).World, step));
+                Duration.Milliseconds(100 * step), step % 8 == 0 ? "heal" : "look",
+                stage => Look(((WorldStage)stage).World, step));
 
             void Look(SimWorld world, int step)
             {
