@@ -6,6 +6,9 @@ namespace RaftSim.Simulation.Scenarios;
 /// <param name="Do">Carries out the line.</param>
 internal sealed record ScenarioStep(Duration At, string Text, Action<Stage> Do)
 {
+    /// <summary>The first word of the line, in lower case.</summary>
+    public string Verb { get; } = Text.Split(' ')[0].ToLowerInvariant();
+
     /// <summary>Returns the line in the form that the parser accepts.</summary>
     public override string ToString() => $"at {At} {Text}";
 }

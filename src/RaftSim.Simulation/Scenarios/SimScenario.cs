@@ -77,9 +77,12 @@ public sealed record SimScenario
     /// </summary>
     internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
 
+    /// <summary>The time between two requests in a story, unless the scenario gives one.</summary>
+    internal static Duration UsualGap => Duration.Milliseconds(200);
+
     /// <summary>Whether disks may be lost, damaged or copied. Then even correct servers can break a rule.</summary>
     private bool MayHarmData => IsSwarm || Faults.Kinds.Count > 0
-        || Steps.Any(static step => step.Text.Split(' ')[0].ToUpperInvariant() is "WIPE" or "ROT" or "COPY-DISK");
+        || Steps.Any(static step => step.Verb is "wipe" or "rot" or "copy-disk");
 
     /// <summary>The number of servers at the end of the run.</summary>
     internal int ServerCount => IsSwarm
@@ -138,17 +141,16 @@ public sealed record SimScenario
     public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => TellUnless(null, seed, prepare, isChecked: true);
 
     /// <summary>
-    /// Returns the same story as <see cref="Tell"/>, in a fraction of the time: only the basic rules of Raft are checked, unless
-    /// the scenario can break others.
+    /// Returns the same story as <see cref="Tell"/>, in a fraction of the time: only the basic rules of Raft are checked, and
+    /// the <see cref="FinalRest"/> is skipped. Neither applies if the scenario can harm data.
     /// </summary>
     /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
-    /// <param name="isChecked">Whether all checkers watch in any case.</param>
+    /// <param name="isChecked">Whether all checkers watch the whole run in any case.</param>
     internal RunStory TellUnless(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
     {
-        Duration gap = RequestGap ?? Duration.Milliseconds(200);
-        SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = gap };
+        SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? UsualGap };
         if (Cluster.Product != Product.RaftSim)
         {
             NomadStage model = new(asked with { RequestGap = RequestGap }, isCancelled);

@@ -63,6 +63,21 @@ internal sealed class Timeline(EventHeap queue)
     public void Schedule(long time, SimEventKind kind, int server = 0, int incarnation = 0, int slot = 0) =>
         queue.Push(new SimEvent(Math.Max(time, Now), ++_sequence, kind, server, incarnation, slot));
 
+    /// <summary>Moves all events to a later time, except those of one kind.</summary>
+    public void Postpone(long span, SimEventKind except)
+    {
+        SimEvent[] events = new SimEvent[queue.Count];
+        for (int i = 0; i < events.Length; i++)
+        {
+            events[i] = queue.Pop();
+        }
+
+        foreach (SimEvent one in events)
+        {
+            queue.Push(one.Kind == except ? one : one with { Time = one.Time + span });
+        }
+    }
+
     /// <summary>
     /// Removes the next event up to <paramref name="limit"/> and advances the time to it, or to the limit if there is
     /// no such event.

@@ -21,7 +21,13 @@ public sealed partial class SimWorld
         try
         {
             Begin(duration);
-            RunFor(duration);
+            Duration end = Now + duration;
+            if (!Options.IsChecked)
+            {
+                new FinalRest(this, Stage!.Scenario).Await();
+            }
+
+            RunFor(end - Now);
             _times.End();
         }
         catch (SimulationFailedException)
@@ -34,6 +40,19 @@ public sealed partial class SimWorld
 
     /// <summary>Schedules an action of a scenario.</summary>
     internal void Later(Duration span, Action action) => _injector!.Later(span, action);
+
+    /// <summary>
+    /// Lets servers, callers and the network stand still for a time, with their clocks stopped. Only the script goes on.
+    /// </summary>
+    internal void Sleep(Duration span)
+    {
+        Timeline.Postpone(span.Nanos, except: SimEventKind.FaultEnd);
+        foreach (SimServer server in _servers)
+        {
+            server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };
+            server.DeadlineAt += server.DeadlineAt == long.MaxValue ? 0 : span.Nanos;
+        }
+    }
 
     /// <summary>Starts a newcomer, which asks the members that are up for admission.</summary>
     internal void AddServer(int server)

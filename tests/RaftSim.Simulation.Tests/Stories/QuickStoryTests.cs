@@ -1,3 +1,5 @@
+using FsCheck;
+using FsCheck.Fluent;
 using RaftSim.Conformance;
 using RaftSim.Simulation.Stories;
 
@@ -8,27 +10,57 @@ public sealed class QuickStoryTests
 {
     private const string Checker = "linearizability";
 
-    // Goal: the checkers have no effect on a run: the story, its times and the number of events are the same without them.
+    // Goal: the checkers have no effect on a run, and a cluster in which more may happen is simulated to the end.
+    [Theory]
+    [InlineData("at 5s crash leader\nat 6s kill follower\nat 10s restart all\nexpect committed 100")]
+    [InlineData("servers 6\nzones 3\nat 1s kill leader")]
+    [InlineData("at 1s add 1\nat 2s flap-link s0 s1 2s 10s\nat 3s full-disk s2\nexpect healthy")]
+    [InlineData("autopilot MinQuorum=3\nat 1s stop follower")]
+    [InlineData("autopilot CleanupDeadServers=false\nat 1s isolate follower")]
+    [InlineData("autopilot LastContactThreshold=60ms\nat 1s transfer leader follower")]
+    public void A_quick_run_has_the_same_events(string question)
+    {
+        for (ulong seed = 1; seed <= (ulong)Repeats.Of(1, 20); seed++)
+        {
+            (SimulationResult full, SimulationResult quick) = Compare($"{question}\nfor 30s", seed);
+            Assert.Equal((full.Events, full.Committed), (quick.Events, quick.Committed));
+        }
+    }
+
+    // Goal: the rest at the end of a run is skipped, and expectations about that time are still judged.
     [Theory]
     [InlineData("servers 5\nat 10s stop any 2")]
-    [InlineData("servers 5\nautopilot CleanupDeadServers=false\nat 10s stop any 2\nat 40s restart all")]
-    [InlineData("at 5s crash leader\nat 6s kill follower\nat 20s restart all\nnever no-leader for 5s\nexpect committed 150")]
-    [InlineData("servers 6\nzones 3\nat 5s isolate leader\nat 30s heal\nat 31s readdress follower")]
-    [InlineData("at 1s add 3 version newer\nat 2s flap-link s0 s1 2s 20s\nat 3s full-disk s2\nexpect healthy")]
-    public void A_quick_run_tells_the_same_story(string question)
+    [InlineData("servers 5\nautopilot CleanupDeadServers=false\nat 10s stop any 2")]
+    [InlineData("at 1s kill leader\nat 3s restart all\nnever healthy for 40s\nat 50s expect voters 5 within 5s\nexpect leader")]
+    public void A_quick_run_skips_the_final_rest(string question)
     {
-        SimScenario scenario = SimScenario.Parse(question);
-        for (ulong seed = 1; seed <= (ulong)Repeats.Of(1, 50); seed++)
+        for (ulong seed = 1; seed <= (ulong)Repeats.Of(1, 200); seed++)
         {
-            RunStory full = scenario.Tell(seed);
-            RunStory quick = scenario.TellUnless(null, seed);
-
-            Assert.Contains(Checker, full.Result.Judged);
-            Assert.DoesNotContain(Checker, quick.Result.Judged);
-            Assert.Equal(full.Lines, quick.Lines);
-            Assert.Equal(full.Broken, quick.Broken);
-            Assert.Equal(Figures(full), Figures(quick));
+            (SimulationResult full, SimulationResult quick) = Compare(question, seed);
+            Assert.InRange(quick.Events, 1, full.Events * 3 / 4);
         }
+    }
+
+    // Goal: whatever happens to the servers, nothing of the story is lost in the time that a quick run skips.
+    [Fact]
+    public void A_quick_run_tells_the_same_story_for_random_questions()
+    {
+        Gen<string> step =
+            from at in Gen.Choose(0, 12_000)
+            from verb in Gen.Elements(
+                "stop leader", "stop any 1", "kill leader", "kill any 2", "crash any 1", "restart all", "restart all", "add 1",
+                "add 2", "isolate leader", "partition s0 s1", "heal", "heal", "transfer s0 s1", "remove s0 s2", "remove s1 s1")
+            select $"at {at}ms {verb}";
+        Gen<string> questions =
+            from servers in Gen.Choose(3, 5)
+            from setting in Gen.Elements(
+                "CleanupDeadServers=true", "CleanupDeadServers=false", "MinQuorum=3", "ServerStabilizationTime=2s")
+            from steps in Gen.Choose(1, 3).SelectMany(count => step.ArrayOf(count))
+            select $"servers {servers}\nautopilot {setting}\nfor 50s\n{string.Join('\n', steps)}";
+        Prop.ForAll(questions.ToArbitrary(), Gen.Choose(1, 1_000).ToArbitrary(), static (question, seed) =>
+        {
+            Compare(question, (ulong)seed);
+        }).Check(Property.Config.WithMaxTest(Repeats.Of(10, 1_000)));
     }
 
     // Goal: where correct servers can break a rule, all checkers watch every run.
@@ -41,7 +73,20 @@ public sealed class QuickStoryTests
     public void A_question_that_harms_data_has_all_checkers(string line) =>
         Assert.Contains(Checker, SimScenario.Parse($"{line}\nfor 2s").TellUnless(null, 1).Result.Judged);
 
-    private static string Figures(RunStory story) =>
-        $"{StoryCourse.Of(story)} {story.Leaderless} {story.OnTheBrink} {story.HealthyFrom} {story.Standstill} {story.StartedAt} "
-        + $"{story.Result.Events} {story.Result.Committed} {story.Result.Elections} {story.Result.Times}";
+    private static (SimulationResult Full, SimulationResult Quick) Compare(string question, ulong seed)
+    {
+        SimScenario scenario = SimScenario.Parse(question);
+        RunStory full = scenario.Tell(seed);
+        RunStory quick = scenario.TellUnless(null, seed);
+
+        Assert.Contains(Checker, full.Result.Judged);
+        Assert.DoesNotContain(Checker, quick.Result.Judged);
+        Assert.Equal(full.Lines, quick.Lines);
+        Assert.Equal(full.Events, quick.Events);
+        Assert.Equal(full.Reports, quick.Reports);
+        Assert.Equal(full.Broken, quick.Broken);
+        Assert.Equal((full.Standstill, full.LostAt, full.StartedAt), (quick.Standstill, quick.LostAt, quick.StartedAt));
+        Assert.Equal(new WhatIfAnswer([full]).Summary, new WhatIfAnswer([quick]).Summary);
+        return (full.Result, quick.Result);
+    }
 }

@@ -1,0 +1,94 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Finds the time from which nothing more can happen in a story, so that a quick run need not simulate the heartbeats that
+/// follow. It accepts only cases in which that is plain: in all others, the run goes on to its end.
+/// </summary>
+/// <param name="world">The world.</param>
+/// <param name="scenario">The scenario that the world plays.</param>
+internal sealed class FinalRest(SimWorld world, SimScenario scenario)
+{
+    // Verbs that have done all their work when their line is carried out, and leave no disk or link slow.
+    private static readonly string[] _plainVerbs =
+        ["stop", "kill", "crash", "restart", "add", "remove", "transfer", "isolate", "partition", "heal", "expect"];
+
+    private readonly AutopilotConfig _config = scenario.Cluster.Config;
+
+    /// <summary>Runs the world, whose clock has just started, until it is at rest for good or the scenario ends.</summary>
+    public void Await()
+    {
+        if (!IsPlain())
+        {
+            return;
+        }
+
+        // An expectation only looks at the cluster.
+        Duration acted = world.Now + scenario.Steps.Where(static step => step.Verb is not "expect")
+            .Select(static step => step.At).Append(scenario.DescribedAt).Max();
+        Duration end = world.Now + scenario.Duration;
+
+        // In this time, autopilot begins and ends a round of health checks.
+        Duration quiet = world.At(0).Options.AutopilotStateInterval * 3 / 2;
+        while (world.Now + Script.LookEvery < end)
+        {
+            LogIndex committed = world.Committed;
+            world.RunFor(Script.LookEvery);
+
+            // Only a commit ends the wait that a refused write has begun.
+            if (world.Now > acted + quiet && world.Committed > committed && IsAtRest())
+            {
+                world.Sleep(end - world.Now);
+                return;
+            }
+        }
+    }
+
+    // With tighter limits or more requests, a healthy server could miss a limit by chance.
+    private bool IsPlain() => scenario.Cluster.Timing == ScenarioTiming.Default
+        && scenario.RequestGap == SimScenario.UsualGap
+        && _config.LastContactThreshold >= AutopilotConfig.Default.LastContactThreshold
+        && _config.MaxTrailingLogs >= AutopilotConfig.Default.MaxTrailingLogs
+        && scenario.Steps.All(static step => _plainVerbs.Contains(step.Verb, StringComparer.Ordinal) && !CountsWrites(step.Text))
+        && !scenario.Nevers.Any(static never => CountsWrites(never.Text));
+
+    private static bool CountsWrites(string line) => line.Contains("committed", StringComparison.OrdinalIgnoreCase);
+
+    // Autopilot has nothing to do if all members are voters of one version without tags, and none is left to remove.
+    private bool IsAtRest()
+    {
+        if (world.Leader is not int leader || world.Node(leader).AutopilotState is not { } state)
+        {
+            return false;
+        }
+
+        RaftStatus status = world.Status(leader);
+        int members = 0;
+        foreach (SimServer server in world.Servers)
+        {
+            AutopilotServerState? seen = state.Find(server.Status.Self);
+            members += seen is null ? 0 : 1;
+            if (seen is null ? server.IsUp : !IsPlainVoter(server, seen, leader) || !IsSeenAsItIs(server, seen, status))
+            {
+                return false;
+            }
+        }
+
+        return members == status.Configuration.Servers.Length && members == status.Configuration.VoterCount
+            && status.Commit == status.LastIndex && IsConnected();
+    }
+
+    private bool IsPlainVoter(SimServer server, AutopilotServerState seen, int leader) => seen.HasVotingRights
+        && server.Options.Meta.Count == 0
+        && string.Equals(server.Options.Version, world.At(leader).Options.Version, StringComparison.Ordinal);
+
+    private bool IsSeenAsItIs(SimServer server, AutopilotServerState seen, in RaftStatus leader) => server.IsUp
+        ? seen.Health.Healthy && server.Status.Term == leader.Term && server.Open.Count == 0
+        : seen.Server.NodeStatus == NodeStatus.Failed && !_config.CleanupDeadServers;
+
+    private bool IsConnected() => Enumerable.Range(0, world.ServerCount).Where(world.IsUp)
+        .All(server => !world.Network.IsBlocked(server, world.Leader!.Value));
+}
