@@ -22,7 +22,7 @@ internal sealed class Liveness(SimWorld world)
 
     // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
     // of autopilot each.
-    private readonly Duration _membershipBound = Duration.Seconds(180) * SlownessOf(world) + StabilizationOf(world);
+    private readonly Duration _membershipBound = (Duration.Seconds(180) * SlownessOf(world)) + StabilizationOf(world);
 
     // The next announcement and the next health reports take a few seconds.
     private readonly Duration _hearingBound = Duration.Seconds(30) * SlownessOf(world);

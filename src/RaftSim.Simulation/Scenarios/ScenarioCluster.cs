@@ -42,7 +42,7 @@ internal sealed record ScenarioCluster
     public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
         && Timing == ScenarioTiming.Default;
 
-    /// <summary>Whether the lines say who has no vote. Every other server that is no replica then has one.</summary>
+    /// <summary>Whether the lines list the members without a vote. Every other server that is no replica then has one.</summary>
     public bool ListsVotes => Servers.Any(static server => server.Waiting is not null);
 
     /// <summary>Whether the lines describe one moment of the cluster's life. Autopilot changes nothing before it.</summary>
@@ -108,18 +108,22 @@ internal sealed record ScenarioCluster
 
     private string NameAfter(int server)
     {
-        string last = NameOf(server - 1);
+        // In names such as node-3.dc1, the number that counts is before what they all end with.
+        string name = NameOf(server - 1);
+        int dot = name.IndexOf('.', StringComparison.Ordinal);
+        string ending = dot > 0 && NameOf(0).EndsWith(name[dot..], StringComparison.Ordinal) ? name[dot..] : "";
+        string last = name[..^ending.Length];
         string stem = last.TrimEnd("0123456789".ToCharArray());
         string format = new('0', last.Length - stem.Length);
         if (!int.TryParse(last.AsSpan(stem.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number))
         {
-            (stem, format, number) = ("s", "0", server - 1);
+            (stem, format, number, ending) = ("s", "0", server - 1, "");
         }
 
         string[] taken = [.. Enumerable.Range(0, server).Select(NameOf)];
         return Enumerable.Range(1, server + 1)
-            .Select(step => stem + ((long)number + step).ToString(format, CultureInfo.InvariantCulture))
-            .First(name => !taken.Contains(name, StringComparer.OrdinalIgnoreCase));
+            .Select(step => stem + ((long)number + step).ToString(format, CultureInfo.InvariantCulture) + ending)
+            .First(next => !taken.Contains(next, StringComparer.OrdinalIgnoreCase));
     }
 
     /// <summary>Returns the zone of a server. Servers that are added later start with the first zone again.</summary>

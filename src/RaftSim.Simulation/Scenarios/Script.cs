@@ -26,7 +26,8 @@ internal sealed class Script(Stage stage)
         _duration = duration;
         if (stage.Scenario.Cluster.IsSnapshot)
         {
-            stage.Later(stage.Scenario.DescribedAt < duration ? stage.Scenario.DescribedAt : duration, () => Attempt(ReachDescribed));
+            Duration described = stage.Scenario.DescribedAt;
+            stage.Later(described < duration ? described : duration, () => Attempt(ReachDescribed));
         }
 
         foreach (ScenarioStep step in stage.Scenario.Steps)
@@ -164,12 +165,12 @@ internal sealed class Script(Stage stage)
     private void Carry(ScenarioStep step)
     {
         stage.Say($"scenario: {step}");
-        Attempt(() => step.Do(stage));
+        Attempt(() => step.Do(stage), step.Text.StartsWith("expect", StringComparison.OrdinalIgnoreCase) ? "" : step.Text);
         stage.Teller?.EndQuiet();
     }
 
     // A failed expectation is part of a story. Without a story, it ends the run.
-    private void Attempt(Action action)
+    private void Attempt(Action action, string line = "")
     {
         try
         {
@@ -178,7 +179,7 @@ internal sealed class Script(Stage stage)
         catch (ViolationException broken)
             when (stage.Teller is not null && string.Equals(broken.Checker, ScenarioVerb.Name, StringComparison.Ordinal))
         {
-            stage.Teller.Broke(broken.Message);
+            stage.Teller.Broke(line.Length > 0 ? $"{line}: but {broken.Message}" : broken.Message);
         }
     }
 

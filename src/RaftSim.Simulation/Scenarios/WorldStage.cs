@@ -26,9 +26,9 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override AutopilotState? Health => Leader is int leader ? world.Node(leader).AutopilotState : null;
 
-    public override Duration HealthInterval => world.At(0).Options.AutopilotStateInterval;
+    public override Duration HealthInterval => world.Servers[0].Options.AutopilotStateInterval;
 
-    public override Duration ElectionTimeout => world.At(0).Options.ElectionTimeout;
+    public override Duration ElectionTimeout => world.Servers[0].Options.ElectionTimeout;
 
     public override Configuration LastVotes =>
         Enumerable.Range(0, ServerCount).Select(world.Status).MaxBy(static status => status.ConfigurationIndex).Configuration;

@@ -21,7 +21,7 @@ internal sealed class WorldStart(WorldStage stage)
     private readonly SimWorld _world = stage.World;
     private readonly ScenarioCluster _cluster = stage.Scenario.Cluster;
 
-    private ServerOptions Options => _world.At(0).Options;
+    private ServerOptions Options => _world.Servers[0].Options;
 
     private IEnumerable<int> Founders => Enumerable.Range(0, stage.ServerCount - _cluster.Added);
 
@@ -33,7 +33,7 @@ internal sealed class WorldStart(WorldStage stage)
     /// <summary>Runs the world up to the start of the scenario's clock.</summary>
     public void Prepare()
     {
-        // Lines that say who has no vote leave nothing to the policy.
+        // Lines that list the members without a vote leave nothing to the policy.
         Hold(_cluster.ListsVotes);
         _world.RunUntil(() => Leads, Patience);
         MoveLeadership();
@@ -58,6 +58,7 @@ internal sealed class WorldStart(WorldStage stage)
                 : server.Health.Healthy);
         }
 
+        ListAll();
         ulong round = (ulong)Options.AutopilotReconcileInterval.Nanos;
         _world.RunFor(new((long)Math.BigMul(unchecked(_world.Seed * GoldenStep), round, out _)));
 
@@ -74,9 +75,8 @@ internal sealed class WorldStart(WorldStage stage)
         {
             SimServer leading = _world.At(leader);
             WallTime now = leading.WallClockOrigin + new Duration(leading.TimeAt(_world.Timeline.Now).Nanos);
-            Rewrite(
-                static first => first,
-                (server, since) => _cluster.At(server).Waiting is { } healthy ? now + new Duration(-Older(healthy).Nanos) : since);
+            Rewrite(static first => first, (server, since) =>
+                _cluster.At(server).Waiting is { } healthy ? now + new Duration(-Older(healthy).Nanos) : since);
         }
     }
 
@@ -90,6 +90,17 @@ internal sealed class WorldStart(WorldStage stage)
         foreach (int server in Founders.Where(_world.IsUp))
         {
             _world.Node(server).Autopilot.IsHeld = isHeld;
+        }
+    }
+
+    // The voters have formed the cluster alone. From their next start on, they list all servers as in any other world.
+    private void ListAll()
+    {
+        ListedPeer[] all =
+            [.. Founders.Select(server => new ListedPeer(_world.At(server).Options.Name, stage.AddressOf(server)))];
+        foreach (SimServer voter in Founders.Where(server => _cluster.ListsVotes && _cluster.At(server).Votes).Select(_world.At))
+        {
+            voter.Options = voter.Options with { Peers = all };
         }
     }
 

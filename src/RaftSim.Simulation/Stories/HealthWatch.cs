@@ -62,13 +62,22 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
         StoryReport report = new(stage.SinceStart, leader is null ? StoryHealth.NoLeader : health, state?.FailureTolerance ?? 0);
         if (_reports.Count == 0 || (_reports[^1].Health, _reports[^1].Tolerance) != (report.Health, report.Tolerance))
         {
-            Explain(report.Health, state, notes.Events.Skip(before));
             _reports.Add(report);
         }
 
-        if (leader is int server)
+        if (leader is not int server)
         {
-            _lastOfLeader = health;
+            return;
+        }
+
+        if (health == StoryHealth.Healthy && _lastOfLeader != StoryHealth.Healthy)
+        {
+            TellOfHealth(notes.Events.Skip(before));
+        }
+
+        _lastOfLeader = health;
+        if (state is not null)
+        {
             LookForBrink(server, report);
         }
     }
@@ -139,26 +148,19 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
         }
     }
 
-    // The reported health never changes without a sentence about it.
-    private void Explain(StoryHealth health, AutopilotState? state, IEnumerable<StoryEvent> now)
+    // A cluster also becomes healthy when its unhealthy servers are removed, or a new leader has checked it.
+    private void TellOfHealth(IEnumerable<StoryEvent> now)
     {
-        if (health == _lastOfLeader || health == StoryHealth.NoLeader)
-        {
-            return;
-        }
-
-        if (state is null)
-        {
-            notes.Add(StoryEventKind.Remark, "the cluster is reported as unhealthy until the first health check", -1, " new");
-        }
-        else if (health == StoryHealth.Healthy && !now.Any(static one => one.Kind == StoryEventKind.HealthyAgain))
+        if (!now.Any(static one => one.Kind == StoryEventKind.HealthyAgain))
         {
             string servers = members.Removed.Count > 0 ? "the remaining servers" : "all servers";
-            notes.Add(StoryEventKind.Remark, $"{servers} are reported as healthy", -1, " healthy");
+            string troubles = Troubles.Describe(members.InTrouble(stage.Leader, members.All));
+            string although = troubles.Length > 0 ? ", although " : "";
+            notes.Add(StoryEventKind.Remark, $"{servers} are reported as healthy{although}{troubles}", -1, $" healthy{although}");
         }
     }
 
-    // A tolerance of 0 alone is not enough: a voter that is merely slow, or was not checked yet, would still vote.
+    // A tolerance of 0 alone is not enough: a voter that is merely slow would still vote.
     private void LookForBrink(int leader, StoryReport report)
     {
         int spare = report.Tolerance == 0 || _isOnBrink ? members.SpareOf(leader) : 1;

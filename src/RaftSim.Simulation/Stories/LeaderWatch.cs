@@ -3,7 +3,7 @@ using static RaftSim.Simulation.Stories.StoryText;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Follows who leads, and finds the reason for every change.</summary>
+/// <summary>Follows the leadership, and finds the reason for every change.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
 /// <param name="members">The members.</param>
@@ -92,7 +92,7 @@ internal sealed class LeaderWatch(Stage stage, StoryNotes notes, MemberWatch mem
     // A leader that commits its own removal is gone before the next look, so only its successor shows that.
     private string WhyElse(int former) => stage.Votes?.Contains(stage.IdOf(former)) == false
         ? Removal
-        : "has not reached a majority in time";
+        : "does not hear from a majority in time";
 
     // Null if nothing is visibly wrong.
     private string? WhyLost(int former)

@@ -32,7 +32,7 @@ internal sealed class StoryMember(int number, ConfiguredServer entry)
     public Duration HiddenFor { get; set; }
 }
 
-/// <summary>Follows the committed configuration: who is admitted, promoted, demoted and removed, and what is refused.</summary>
+/// <summary>Follows the committed configuration: admissions, promotions, demotions, removals and refusals.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
 internal sealed class MemberWatch(Stage stage, StoryNotes notes)
@@ -72,6 +72,13 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
             => Trouble.CutOff,
         int server => stage.DiskTroubleOf(server),
     };
+
+    /// <summary>Returns those of some members that are in trouble while a server leads.</summary>
+    public (string Name, Trouble Trouble)[] InTrouble(int? leader, IEnumerable<StoryMember> members) =>
+    [
+        .. members.Select(member => (stage.NameOf(member.Number), Trouble: TroubleOf(member, leader)))
+            .Where(static one => one.Trouble != Trouble.None),
+    ];
 
     /// <summary>Returns how many more voters answer a leader than it needs; negative if it has no majority.</summary>
     public int SpareOf(int leader)
@@ -113,7 +120,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
     /// <summary>Notes the servers that autopilot has removed before the clock started.</summary>
     public void NoteAbsent()
     {
-        foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsHere(server) && Find(server) is null))
+        foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(one => stage.IsHere(one) && Find(one) is null))
         {
             notes.Add(StoryEventKind.Remark, $"{Who} is down, and no longer count{Singular} as a member", server, " absent");
             _removed.Add(server);
@@ -132,7 +139,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         List<StoryMember> members = [];
         foreach (StoryMember member in All)
         {
-            if (votes.TryFind(member.Entry.Id, out ConfiguredServer entry) && entry.Disk == member.Entry.Disk)
+            if (votes.TryFind(member.Entry.Id, out ConfiguredServer entry) && IsSame(member.Entry, entry))
             {
                 members.Add(member);
                 Update(member, entry);
@@ -158,6 +165,10 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
 
         All = [.. members.OrderBy(static member => member.Number)];
     }
+
+    // A server can be removed and admitted again between two looks. One that has only moved was a member all the time.
+    private static bool IsSame(in ConfiguredServer before, in ConfiguredServer now) =>
+        before.Disk == now.Disk && (before.AddedAt == now.AddedAt || before.Address != now.Address);
 
     private void Update(StoryMember member, ConfiguredServer entry)
     {

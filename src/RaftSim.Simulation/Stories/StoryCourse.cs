@@ -9,14 +9,14 @@ internal static class StoryCourse
     private static readonly Duration _sameWait = Duration.Seconds(1);
 
     /// <summary>
-    /// Returns the outcome of a run as a text. It is equal for runs in which the same things happen to the servers, as often, in
-    /// the same order and between the same actions, and which end alike.
+    /// Returns the outcome of a run as a text. It is equal for runs in which the same things happen to each server, as often and
+    /// in the same order, and which end alike.
     /// </summary>
     public static string Of(RunStory story)
     {
-        IEnumerable<string> histories = WithSteps(story).Where(static one => Counts(one.Event.Kind))
-            .GroupBy(static one => one.Event.Kind == StoryEventKind.NewLeader ? -1 : one.Event.Server)
-            .Select(static history => string.Join(',', history.Select(static one => one.Label)))
+        IEnumerable<string> histories = Labelled(story).Where(static one => Counts(one.Event.Kind))
+            .GroupBy(static one => SubjectOf(one.Event))
+            .Select(static history => History([.. history]))
             .Order(StringComparer.Ordinal);
         StoryLine end = story.Lines[^1];
         return string.Create(CultureInfo.InvariantCulture,
@@ -24,7 +24,7 @@ internal static class StoryCourse
                 + $"{story.NonVoters.Count} {string.Join(',', story.LastTroubles.Select(static one => one.Trouble).Order())}");
     }
 
-    /// <summary>Returns whether two runs with the same outcome also have their events at about the same times.</summary>
+    /// <summary>Returns whether two runs show the same events in the same order, at about the same times.</summary>
     public static bool AreAlike(RunStory one, RunStory other)
     {
         (StoryEvent Event, string Label)[] first = Told(one);
@@ -33,39 +33,53 @@ internal static class StoryCourse
             && first.Zip(second).All(static pair => string.Equals(pair.First.Label, pair.Second.Label, StringComparison.Ordinal)
                 && AreClose(pair.First.Event.At, pair.Second.Event.At, _sameTime));
 
-        static (StoryEvent, string)[] Told(RunStory story) => [.. WithSteps(story).Where(static one => one.Event.Form.Length > 0)];
+        static (StoryEvent, string)[] Told(RunStory story) => [.. Labelled(story).Where(static one => one.Event.Form.Length > 0)];
 
         static bool AreClose(Duration one, Duration other, Duration most) => one - other <= most && other - one <= most;
     }
 
-    /// <summary>Returns the times of an event of a run, by its index, in each of the runs that has a counterpart to it.</summary>
-    public static IEnumerable<Duration> TimesOf(RunStory story, int index, IEnumerable<RunStory> runs)
+    /// <summary>Returns a name for each event of a run. Its counterpart in another run has the same name.</summary>
+    public static string[] NamesOf(RunStory story)
     {
-        string[] labels = [.. WithSteps(story).Take(index + 1).Select(static one => one.Label)];
-        int earlier = labels.Count(IsSame) - 1;
-        return runs.SelectMany(run => WithSteps(run).Where(one => IsSame(one.Label)).Skip(earlier).Take(1))
-            .Select(static one => one.Event.At);
-
-        bool IsSame(string label) => string.Equals(label, labels[^1], StringComparison.Ordinal);
+        SortedDictionary<string, int> counts = new(StringComparer.Ordinal);
+        return
+        [
+            .. Labelled(story).Select(one => string.Create(
+                CultureInfo.InvariantCulture, $"{one.Label} {counts[one.Label] = counts.GetValueOrDefault(one.Label) + 1}")),
+        ];
     }
 
-    // The other kinds follow from these, or appear only above a threshold of time.
-    private static bool Counts(StoryEventKind kind) => kind is not (StoryEventKind.Action or StoryEventKind.Remark
-        or StoryEventKind.NoLeader or StoryEventKind.WritesStop or StoryEventKind.WritesResume or StoryEventKind.LooksHealthy);
+    // Whether a check shows a server as unhealthy just before its removal is a matter of a moment.
+    private static string History((StoryEvent Event, string Label)[] events) => string.Join(',', events
+        .Where((one, at) => one.Event.Kind != StoryEventKind.Unhealthy || at + 1 == events.Length
+            || events[at + 1].Event.Kind != StoryEventKind.Removed)
+        .Select(static one => one.Label));
 
-    // Labels each event with its key and the number of moments with actions so far.
-    private static IEnumerable<(StoryEvent Event, string Label)> WithSteps(RunStory story)
+    // The other kinds accompany these, or appear only above a threshold of time.
+    private static bool Counts(StoryEventKind kind) => kind is StoryEventKind.NewLeader or StoryEventKind.Unhealthy
+        or StoryEventKind.HealthyAgain or StoryEventKind.Removed or StoryEventKind.Admitted or StoryEventKind.Promoted
+        or StoryEventKind.Demoted or StoryEventKind.Refused or StoryEventKind.DataLost or StoryEventKind.Broken
+        or StoryEventKind.Violation;
+
+    // Which server wins an election is chance, so a new leader is an event of the cluster.
+    private static int SubjectOf(StoryEvent happened) => happened.Kind == StoryEventKind.NewLeader ? -1 : happened.Server;
+
+    // Labels each event with its key and with the number of the last action on its server, or else of the last action of all.
+    private static IEnumerable<(StoryEvent Event, string Label)> Labelled(RunStory story)
     {
-        int steps = 0;
+        SortedDictionary<int, int> lastActions = [];
+        int actions = 0;
         Duration? last = null;
         foreach (StoryEvent happened in story.Events)
         {
-            if (happened.Kind == StoryEventKind.Action && happened.At != last)
+            if (happened.Kind == StoryEventKind.Action)
             {
-                (steps, last) = (steps + 1, happened.At);
+                (actions, last) = (actions + (happened.At == last ? 0 : 1), happened.At);
+                lastActions[happened.Server] = lastActions[-1] = actions;
             }
 
-            yield return (happened, string.Create(CultureInfo.InvariantCulture, $"{steps} {happened.Key}"));
+            int cause = lastActions.GetValueOrDefault(SubjectOf(happened), actions);
+            yield return (happened, string.Create(CultureInfo.InvariantCulture, $"{cause} {happened.Key}"));
         }
     }
 }

@@ -7,7 +7,8 @@ internal static class StoryLines
     private const int RoundsMin = 3;
     private const int FlapsShown = 4;
 
-    private static readonly Duration _together = Duration.Seconds(1);
+    /// <summary>The time within which events share a line.</summary>
+    public static Duration Together { get; } = Duration.Seconds(1);
 
     /// <summary>Returns the lines for the events.</summary>
     /// <param name="events">The events, in order of time.</param>
@@ -26,8 +27,8 @@ internal static class StoryLines
                 continue;
             }
 
-            // An action does not take the time of something that happened by itself.
-            while (to < all.Length && all[to].At < all[from].At + _together
+            // An action does not take the time of an earlier event that it did not cause.
+            while (to < all.Length && all[to].At < all[from].At + Together
                 && (all[to].Kind != StoryEventKind.Action || all[from].Kind == StoryEventKind.Action
                     || all[to].At == all[from].At))
             {
@@ -99,7 +100,8 @@ internal static class StoryLines
             folded.AddRange(lines.GetRange(at, size));
             if (rounds > 1)
             {
-                folded.Add(Fold(lines[at + size], lines[at + (size * rounds) - 1], events, $"This repeats {rounds - 1} more times"));
+                string text = $"This repeats {rounds - 1} more times";
+                folded.Add(Fold(lines[at + size], lines[at + (size * rounds) - 1], events, text));
             }
 
             at += size * rounds;

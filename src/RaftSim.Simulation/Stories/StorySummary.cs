@@ -72,6 +72,12 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
         _ => Ending.Undisturbed,
     };
 
+    // A cluster is also healthy while a server is away or waits for its vote, but it has not recovered then.
+    private static Duration WholeFrom(RunStory run) => run.HealthyFrom is { Nanos: > 0 } from
+        ? run.Events.Where(static one => one.Kind is StoryEventKind.Admitted or StoryEventKind.Promoted)
+            .Select(static one => one.At).Append(from).Max()
+        : Duration.Zero;
+
     private static string When(RunStory[] lost)
     {
         TimeRange times = TimeRange.Of(lost.Select(static run => run.LostAt!.Value));
@@ -104,33 +110,33 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
     private static string Although(RunStory[] some, Func<RunStory, IReadOnlyList<(string Name, Trouble Trouble)>> troubles) =>
         Common(
             some,
-            run => troubles(run).Count > 0 ? Troubles.Describe(troubles(run)) : run.LosesData ? "data is lost" : "writes fail",
+            run => troubles(run).Count > 0 ? Troubles.Describe(troubles(run)) : Loss(run),
             run => troubles(run).Count > 0 ? $"a server {troubles(run)[0].Trouble.Words()}" : "it is lost",
             static _ => "something is wrong");
 
-    private static string Without(RunStory[] some) => Common(
+    private static string Loss(RunStory run) => run.LosesData ? "data is lost" : "writes fail";
+
+    private static string Removals(RunStory[] some) => Common(
         some,
-        static run => $"{StoryText.Join(run.Removed)}, which {(run.Removed.Count == 1 ? "was" : "were")} removed",
+        static run => StoryText.Clause($"{StoryText.Who} is removed and stay{StoryText.Singular} away", run.Removed),
         static run => run.Removed.Count == 1
-            ? "one server, which was removed"
-            : string.Create(CultureInfo.InvariantCulture, $"{run.Removed.Count} servers, which were removed"),
-        static _ => "the servers that were removed");
+            ? "one server is removed and stays away"
+            : string.Create(CultureInfo.InvariantCulture, $"{run.Removed.Count} servers are removed and stay away"),
+        static _ => "servers are removed and stay away");
 
     private string Describe(Ending ending, RunStory[] some)
     {
         string share = In(some.Length);
-        Duration latest = some.Max(static run => run.HealthyFrom ?? Duration.Zero);
-        string since = latest == Duration.Zero
-            ? ""
-            : $", from {RunStory.Round(latest)} on{(some.Length > 1 ? " at the latest" : "")}";
+        Duration latest = some.Max(WholeFrom);
+        string since = latest == Duration.Zero ? "" : $" by {RunStory.Round(latest)}{(some.Length > 1 ? " at the latest" : "")}";
         return ending switch
         {
             Ending.NoLeader => $"There is no leader at the end {share}.",
             Ending.Unhealthy => $"The cluster is unhealthy at the end {share}.",
             Ending.OnlyLooksHealthy =>
                 $"The cluster looks healthy at the end {share}, although {Although(some, static run => run.LastTroubles)}.",
-            Ending.Smaller => $"The cluster ends without {Without(some)}, {share}. The remaining servers are healthy{since}.",
-            Ending.Recovered => $"All servers are healthy again {share}{since}.",
+            Ending.Smaller => $"I{share[1..]}, {Removals(some)}. The remaining servers are healthy{since}.",
+            Ending.Recovered => $"All servers are healthy again {share},{since}.",
             Ending.Unnoticed =>
                 $"The cluster looks healthy throughout {share}, even while {Although(some, static run => run.HiddenTroubles)}.",
             _ => $"All servers stay healthy {share}.",

@@ -71,8 +71,13 @@ internal sealed class StoryTeller
     /// </summary>
     public void Tell(string form, ReadOnlySpan<int> servers)
     {
+        if (!_isListening)
+        {
+            return;
+        }
+
         BeginQuiet();
-        foreach (int server in _isListening ? (servers.IsEmpty ? [-1] : servers) : [])
+        foreach (int server in servers.IsEmpty ? [-1] : servers)
         {
             _restarting[server] = _stage.SinceStart + _restartMax;
             _notes.Add(StoryEventKind.Action, form, server);
@@ -82,13 +87,17 @@ internal sealed class StoryTeller
     /// <summary>Records a report of the world, unless the story already contains its cause.</summary>
     public void Said(string what)
     {
-        if (!_isListening || what.StartsWith("scenario: ", StringComparison.Ordinal))
+        if (!_isListening)
         {
             return;
         }
 
         string[] words = what.Split(' ', 2);
-        if (Decision.TryParseServer(words[0], out int server) && !words[1].StartsWith("and ", StringComparison.Ordinal))
+        if (words[0] is "scenario:")
+        {
+            _writes.BeforeAction();
+        }
+        else if (Decision.TryParseServer(words[0], out int server) && !words[1].StartsWith("and ", StringComparison.Ordinal))
         {
             Did(server, words[1]);
         }
@@ -174,7 +183,7 @@ internal sealed class StoryTeller
         (_isListening, _notes.IsOpen) = (false, true);
         _leaders.End();
         int? leader = _stage.Leader;
-        (string Name, Trouble Trouble)[] troubles = Troubled(leader, _members.All);
+        (string Name, Trouble Trouble)[] troubles = _members.InTrouble(leader, _members.All);
         string state = Describe(leader);
         result = Conclude(result, end);
         if (_writes.ResumedAfterEnd is { } more)
@@ -211,9 +220,10 @@ internal sealed class StoryTeller
         };
     }
 
+    // The report of the first look at or after a time.
     private static (StoryHealth Health, int Tolerance) ReportAt(StoryReport[] reports, Duration time)
     {
-        StoryReport report = Array.FindLast(reports, report => report.At <= time + Script.LookEvery);
+        StoryReport report = Array.FindLast(reports, report => report.At < time + Script.LookEvery);
         return (report.Health, report.Tolerance);
     }
 
@@ -257,7 +267,7 @@ internal sealed class StoryTeller
         }
         else if (!isKnown)
         {
-            _notes.Add(StoryEventKind.Action, $"another process {deed}");
+            _notes.Add(StoryEventKind.Action, $"a copy {deed}");
         }
     }
 
@@ -293,12 +303,6 @@ internal sealed class StoryTeller
         return result;
     }
 
-    private (string Name, Trouble Trouble)[] Troubled(int? leader, IEnumerable<StoryMember> members) =>
-    [
-        .. members.Select(member => (_stage.NameOf(member.Number), Trouble: _members.TroubleOf(member, leader)))
-            .Where(static one => one.Trouble != Trouble.None),
-    ];
-
     private string Describe(int? leader)
     {
         List<string> parts = [leader is int server ? $"{_stage.NameOf(server)} is the leader" : "there is no leader"];
@@ -306,8 +310,8 @@ internal sealed class StoryTeller
             .OrderBy(static group => !group.Key))
         {
             string[] names = [.. group.Select(member => _stage.NameOf(member.Number))];
-            string kind = $"{(group.Key ? "voter" : "non-voter")}{(names.Length == 1 ? "" : "s")}";
-            string troubles = Troubles.Describe(Troubled(leader, group));
+            string kind = (group.Key ? "voter" : "non-voter") + (names.Length == 1 ? "" : "s");
+            string troubles = Troubles.Describe(_members.InTrouble(leader, group));
             parts.Add(string.Create(CultureInfo.InvariantCulture,
                 $"{names.Length} {kind}: {Join(names)}{(troubles.Length > 0 ? ", of which " : "")}{troubles}"));
         }

@@ -19,7 +19,8 @@ internal static class StoryText
 
     /// <summary>A sentence about some servers, with a full stop. One that says "it" is repeated for each server.</summary>
     public static string Sentence(string form, IReadOnlyList<string> names) =>
-        names.Count > 1 && form.Contains(Who, StringComparison.Ordinal) && form.Split(' ').Any(static word => word is "it" or "its")
+        names.Count > 1 && form.Contains(Who, StringComparison.Ordinal)
+            && form.Split(' ').Any(static word => word is "it" or "its")
             ? string.Join(' ', names.Select(name => Sentence(form, [name])))
             : Clause(char.ToUpperInvariant(form[0]) + form[1..], names) + ".";
 

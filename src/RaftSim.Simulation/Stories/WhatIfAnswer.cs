@@ -5,8 +5,7 @@ namespace RaftSim.Simulation.Stories;
 public sealed class WhatIfAnswer
 {
     private readonly RunStory[] _fromBest;
-    private readonly RunStory[] _likeUsual;
-    private readonly RunStory[] _likeWorst;
+    private readonly bool _hasWorstUsualOutcome;
 
     /// <summary>Takes the stories of all runs; at least one, or <see cref="ArgumentException"/>.</summary>
     public WhatIfAnswer(IEnumerable<RunStory> stories)
@@ -32,12 +31,11 @@ public sealed class WhatIfAnswer
             throw new ArgumentException("must have at least one story", nameof(stories));
         }
 
-        RunStory[][] outcomes =
-            [.. _fromBest.GroupBy(StoryCourse.Of, StringComparer.Ordinal).Select(static group => group.ToArray())];
-        _likeUsual = outcomes.MaxBy(static runs => runs.Length)!;
-        _likeWorst = Array.Find(outcomes, runs => ReferenceEquals(runs[^1], Worst))!;
-        Usual = _likeUsual[_likeUsual.Length / 2];
-        UsualCount = _likeUsual.Length;
+        RunStory[] most =
+            [.. _fromBest.GroupBy(StoryCourse.Of, StringComparer.Ordinal).MaxBy(static group => group.Count())!];
+        Usual = most[most.Length / 2];
+        UsualCount = most.Length;
+        _hasWorstUsualOutcome = ReferenceEquals(most[^1], Worst);
     }
 
     /// <summary>How many runs there are.</summary>
@@ -59,7 +57,7 @@ public sealed class WhatIfAnswer
     public RunStory Worst => _fromBest[^1];
 
     /// <summary>Whether the worst run has the events of the usual one, in the same order and at about the same times.</summary>
-    public bool IsWorstUsual => ReferenceEquals(_likeUsual, _likeWorst) && StoryCourse.AreAlike(Usual, Worst);
+    public bool IsWorstUsual => _hasWorstUsualOutcome && StoryCourse.AreAlike(Usual, Worst);
 
     /// <summary>The number of runs in which the cluster survives.</summary>
     internal int SurvivorCount => _fromBest.Count(static story => story.Survives);
@@ -78,14 +76,31 @@ public sealed class WhatIfAnswer
     /// <summary>Sentences about the health in which the runs end.</summary>
     internal IReadOnlyList<string> Summary => new StorySummary(_fromBest).Health();
 
-    /// <summary>Returns the time of a line of <see cref="Usual"/> or <see cref="Worst"/> in the runs with that outcome.</summary>
+    // The times of each event, by its name, in all runs that have it.
+    private ILookup<string, Duration> Times => field ??= _fromBest
+        .SelectMany(static story => StoryCourse.NamesOf(story).Zip(story.Events))
+        .ToLookup(static one => one.First, static one => one.Second.At, StringComparer.Ordinal);
+
+    /// <summary>
+    /// Returns when the events of a line of <see cref="Usual"/> or <see cref="Worst"/> happen in all runs that have them. The
+    /// median is that of its first event.
+    /// </summary>
     internal TimeRange TimesOf(StoryLine line)
     {
-        bool isUsual = Usual.Lines.Concat(Usual.ShortLines).Any(own => ReferenceEquals(own, line));
-        (RunStory story, RunStory[] alike) = isUsual ? (Usual, _likeUsual) : (Worst, _likeWorst);
-        return TimeRange.Of(line.Events.Equals(default)
-            ? alike.Select(static run => run.Lines[^1].At)
-            : StoryCourse.TimesOf(story, line.Events.Start.Value, alike));
+        if (line.Events.Equals(default))
+        {
+            return TimeRange.Of(_fromBest.Select(static story => story.Lines[^1].At));
+        }
+
+        RunStory story = Usual.Lines.Concat(Usual.ShortLines).Any(own => ReferenceEquals(own, line)) ? Usual : Worst;
+        TimeRange[] ranges =
+        [
+            .. StoryCourse.NamesOf(story).Zip(story.Events).Take(line.Events)
+                .Where((one, at) => at == 0 || (one.Second is { Form.Length: > 0, Kind: not StoryEventKind.Remark }
+                    && one.Second.At < line.At + StoryLines.Together))
+                .Select(one => TimeRange.Of(Times[one.First])),
+        ];
+        return new(ranges.Min(static range => range.Earliest), ranges[0].Median, ranges.Max(static range => range.Latest));
     }
 
     private static long Seconds(Duration time) => time.Nanos / Duration.Seconds(1).Nanos;

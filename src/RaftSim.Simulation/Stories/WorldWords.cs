@@ -11,6 +11,7 @@ internal static class WorldWords
     {
         ["is", "asked", "to", "stop"] => "stops",
         ["crashes;", ..] => "crashes",
+        ["is", "a", "copy", "of", string server, ..] => $"is made of {server}'s disk",
         ["moves", "to", ..] => "moves to another address",
         ["has", "a", "disk", "that", "takes", "1", ..] => "has a disk of normal speed again",
         ["will", "have", "the", "fault", nameof(SimDiskFault.SyncFailure), ..] => "will fail to sync its disk",

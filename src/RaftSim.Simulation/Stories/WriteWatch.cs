@@ -31,16 +31,21 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     /// <summary>How long after the end the writes that waited then completed; null if none waited for long, or in vain.</summary>
     public Duration? ResumedAfterEnd { get; private set; }
 
+    // A write that was under way at one look is seen to complete only at the next.
+    private bool IsOutage => _hadNoLeader || stage.SinceStart - _since > Script.LookEvery * 2;
+
     /// <summary>Notes that a caller tries a write.</summary>
     public void Sent()
     {
-        // A time without a leader is measured from look to look, and the outage must cover it.
-        if (!_hadNoLeader)
-        {
-            Look(stage.Leader);
-        }
-
+        LookBetween();
         _since ??= stage.SinceStart;
+    }
+
+    /// <summary>Notes that a line is about to be carried out. If it stops a write under way, the outage begins with it.</summary>
+    public void BeforeAction()
+    {
+        LookBetween();
+        _since = _since is null || IsOutage ? _since : stage.SinceStart;
     }
 
     /// <summary>Notes what has changed since the last look.</summary>
@@ -53,8 +58,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
         }
         else if (stage.Committed > _committed && _since is { } since)
         {
-            // A write that was under way at one look is seen to complete only at the next.
-            if (_hadNoLeader || stage.SinceStart - since > Script.LookEvery * 2)
+            if (IsOutage)
             {
                 Note(since, stage.SinceStart, hasEnded: true);
             }
@@ -75,8 +79,8 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     }
 
     /// <summary>
-    /// Handles the end of the run. The run goes on unseen until writes complete, so that an election in progress is not taken
-    /// for a loss, nor a leader without a majority for survival.
+    /// Handles the end of the run. The run goes on unseen until writes complete, so that an election in progress does not count
+    /// as a loss, nor a leader without a majority as survival.
     /// </summary>
     public void End()
     {
@@ -95,10 +99,21 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
         }
     }
 
+    // A time without a leader is measured from look to look, and the outage must cover it.
+    private void LookBetween()
+    {
+        if (!_hadNoLeader)
+        {
+            Look(stage.Leader);
+        }
+    }
+
     // Returns the time of the first commit; null unless there are enough of them before the limit.
     private Duration? AwaitCommits(Duration limit)
     {
         Duration? first = null;
+
+        // This ends the trace before the first probe.
         stage.RunFor(Duration.Zero);
         for (int commits = 0, probe = 0; commits < CommitsToSurvive; probe++)
         {
@@ -134,10 +149,12 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
             return;
         }
 
-        notes.Add(notes.Make(StoryEventKind.WritesStop, "writes stop") with { At = since });
+        // A stop without an end is no repetition of an earlier one.
+        notes.Add(notes.Make(StoryEventKind.WritesStop, "writes stop", -1, hasEnded ? "" : " last") with { At = since });
         if (hasEnded)
         {
-            notes.Add(notes.Make(StoryEventKind.WritesResume, $"writes resume after {RunStory.Round(wait)}") with { Wait = wait });
+            string form = $"writes resume after {RunStory.Round(wait)}";
+            notes.Add(notes.Make(StoryEventKind.WritesResume, form) with { Wait = wait });
         }
     }
 }

@@ -8,7 +8,8 @@ public sealed class DescribedStartTests
     // Goal: the described state holds at the first event, and autopilot goes on from it, with every checker watching.
     [Theory]
     [InlineData("servers 5\nleads s3\nat 0s expect leader s3")]
-    [InlineData("servers 5\nwaiting s0 s2\nat 9s expect no-vote s0 s2\nat 18s expect voters 3\nat 18s expect voters 5 within 12s")]
+    [InlineData("servers 5\nwaiting s0 s2\nat 9s expect no-vote s0 s2\nat 18s expect voters 3\n"
+        + "at 18s expect voters 5 within 12s")]
     [InlineData("servers 4\nwaiting s1 healthy 5m\nat 10s expect no-vote s1\nat 10s expect vote s1 within 11s")]
     [InlineData("servers 4\nautopilot ServerStabilizationTime=4m\nwaiting s1\nexpect no-vote s1")]
     [InlineData("servers 4\nautopilot ServerStabilizationTime=24h\nwaiting s1 healthy 23h59m55s\nat 10s expect no-vote s1\n"
@@ -18,9 +19,10 @@ public sealed class DescribedStartTests
     [InlineData("servers 6\nzones 3\nleads s4\nat 0s expect voters 3\nexpect leader s4")]
     [InlineData("servers 5\nleads s0\ndown s3 s4\nat 10s expect voters 5\nat 10s expect tolerance below 1\nexpect voters 3")]
     [InlineData("servers 5\nreplica s1\nwaiting s4\ndown s4\nat 1s expect voters 3\nat 1s expect servers 5")]
-    [InlineData("timing ElectionTimeout=8s HeartbeatInterval=150ms FailureTimeout=30s\nleads s2\nat 1s pause s2 5s\nnever no-leader")]
-    [InlineData("timing ElectionTimeout=100ms HeartbeatInterval=20ms\nleads s2\nat 1s pause s2 5s\nat 2s expect leader s2 within 1ms",
-        "expect leader s2")]
+    [InlineData("timing ElectionTimeout=8s HeartbeatInterval=150ms FailureTimeout=30s\n"
+        + "leads s2\nat 1s pause s2 5s\nnever no-leader")]
+    [InlineData("timing ElectionTimeout=100ms HeartbeatInterval=20ms\nleads s2\nat 1s pause s2 5s\n"
+        + "at 1400ms expect leader s2", "expect leader s2")]
     [InlineData("timing AutopilotStateInterval=200ms\nwaiting s2 healthy 1m\nat 10s expect no-vote s2\nexpect vote s2")]
     [InlineData("timing AutopilotReconcileInterval=4m\nwaiting s2\nexpect servers 3")]
     [InlineData("leads s0\nat 1s delay s2 4s\nat 1s expect unhealthy within 9s\nat 12s heal\nexpect healthy")]

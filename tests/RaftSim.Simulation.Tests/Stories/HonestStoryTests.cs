@@ -17,6 +17,12 @@ public sealed class HonestStoryTests
         Assert.Equal($"The cluster survives in this run; writes stop for {RunStory.Round(story.Standstill)}.", Verdict(story));
     }
 
+    // Goal: a write that is under way when the servers fail does not stop before they do.
+    [Fact]
+    public void Writes_do_not_stop_before_their_cause() => Assert.Equal(
+        "s0, s1 and s2 crash. s0 stops leading because it is down. There is no leader. Writes stop.",
+        Tell("leads s0\nrequests every 1ms\nfor 2s\nat 500ms crash all").Lines[0].Text);
+
     // Goal: callers of a server that is cut off do not make the cluster look stopped.
     [Fact]
     public void Writes_go_on_while_a_minority_is_cut_off() => Assert.Equal(
@@ -46,10 +52,10 @@ public sealed class HonestStoryTests
     public void Wiped_disks_lose_the_cluster(string product) => Assert.StartsWith("The cluster is lost in this run: ",
         Verdict(Tell($"product {product}\nfor 20s\nat 1s wipe all\nat 2s restart all")), StringComparison.Ordinal);
 
-    // Goal: the summary tells servers that recovered from those that were removed, and from trouble that goes unreported.
+    // Goal: the summary separates servers that recovered from those that were removed, and from trouble that goes unreported.
     [Theory]
-    [InlineData("at 1s kill s2", "The cluster ends without s2, which was removed, in this run. The remaining servers are healthy,")]
-    [InlineData("at 1s pause s2 8s\nautopilot MinQuorum=3", "All servers are healthy again in this run, from ")]
+    [InlineData("at 1s kill s2", "In this run, s2 is removed and stays away. The remaining servers are healthy by ")]
+    [InlineData("at 1s pause s2 8s\nautopilot MinQuorum=3", "All servers are healthy again in this run, by ")]
     [InlineData("at 1s full-disk s2", "The cluster looks healthy at the end in this run, although s2 has a full disk.")]
     [InlineData("at 1s pause s2 100ms\nat 9s full-disk s2\nat 12s free-disk s2",
         "The cluster looks healthy throughout in this run, even while s2 has a full disk.")]
@@ -67,7 +73,8 @@ public sealed class HonestStoryTests
     [InlineData("at 1s transfer s0 s1", "s1 becomes the leader at the operator's request.")]
     [InlineData("at 1s remove s0 s0", "because s0 is no longer a member.")]
     [InlineData("at 1s kill s1 s2", "s0 stops leading because it has lost contact with a majority. There is no leader.")]
-    [InlineData("at 1s add 3 version 2.0.0\nfor 60s", "at autopilot's request, because s0 runs 0.1.0, and the cluster is upgrading")]
+    [InlineData("at 1s add 3 version 2.0.0\nfor 60s",
+        "at autopilot's request, because s0 runs 0.1.0, and the cluster is upgrading")]
     public void A_change_of_leader_has_its_reason(string lines, string reason) => Assert.Contains(reason,
         TextOf(Tell($"leads s0\n{lines}{(lines.Contains("for ", StringComparison.Ordinal) ? "" : "\nfor 8s")}")),
         StringComparison.Ordinal);
@@ -91,15 +98,42 @@ public sealed class HonestStoryTests
         WhatIfAnswer later = new([once, once with { Seed = 2 }, Tell(Cluster + "at 1s pause s2 20s")]);
         Assert.Equal((3, false), (later.UsualCount, later.IsWorstUsual));
         StoryLine back = later.Usual.Lines.Single(static line => line.Text is "s2 is healthy again.");
-        Assert.InRange(
-            later.TimesOf(back).Latest - later.TimesOf(back).Earliest, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
+        TimeRange times = later.TimesOf(back);
+        Assert.InRange(times.Latest - times.Earliest, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
     }
+
+    // Goal: the range of a line covers its event in all runs, also in those with another outcome.
+    [Fact]
+    public void A_range_covers_all_runs_with_the_event()
+    {
+        RunStory early = Tell("leads s0\nfor 30s\nat 1s kill s2");
+        RunStory late = Tell("leads s0\nfor 30s\nat 9s kill s1\nexpect voters 3");
+        WhatIfAnswer answer = new([early, early with { Seed = 2 }, late]);
+        TimeRange times = answer.TimesOf(answer.Usual.Lines[0]);
+        Assert.Equal((2, "1s to 9s"), (answer.UsualCount, times.ToString()));
+    }
+
+    // Goal: a line that cannot be carried out is named, and added servers continue the names of the others.
+    [Theory]
+    [InlineData("at 1s kill all\nat 2s stop leader", "Not as expected: stop leader: but there is no leader.")]
+    [InlineData("servers n-1.dc1 n-2.dc1 n-3.dc1\nat 1s add 2", "n-4.dc1 and n-5.dc1 join the cluster.")]
+    [InlineData("servers s1 s2 s3\nat 1s cut-link s1 s3", "The link between s1 and s3 is cut.")]
+    [InlineData("servers a b c d\nleads a\nwaiting b\nat 1s readdress d",
+        "d is admitted without a vote.")]
+    public void Sentences_name_what_they_are_about(string lines, string sentence) =>
+        Assert.Contains(sentence, TextOf(Tell($"for 9s\n{lines}")), StringComparison.Ordinal);
+
+    // Goal: among many short stops of writes, the one that never ends is not folded away.
+    [Fact]
+    public void The_last_stop_of_writes_is_shown() => Assert.NotNull(
+        new StoryReader(Tell("product nomad\nleads s0\nfor 40s\nat 1s delay all 700ms\nat 29s crash all").ShortLines).OpenStop);
 
     // Goal: a long story loses no action, and only the flapping of health is folded.
     [Fact]
     public void Only_flapping_is_left_out()
     {
-        RunStory story = Tell("servers 5\nleads s0\nfor 2m\nat 1s slow-link s0 s3 1500\nat 1s slow-link s0 s4 1500\nat 110s kill s1");
+        RunStory story =
+            Tell("servers 5\nleads s0\nfor 2m\nat 1s slow-link s0 s3 1500\nat 1s slow-link s0 s4 1500\nat 110s kill s1");
         Assert.True(story.ShortLines.Count < story.Lines.Count);
         Assert.Contains(story.ShortLines, static line => line.Text.StartsWith("The health goes on ", StringComparison.Ordinal));
         Assert.Contains(story.ShortLines, static line => line.Text.Contains("s1 is killed.", StringComparison.Ordinal));

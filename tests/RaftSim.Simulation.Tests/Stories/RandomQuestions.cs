@@ -31,7 +31,10 @@ internal static class RandomQuestions
     ];
 
     private static readonly string[] _ofRaftSim =
-        ["full-disk leader", "free-disk A", "stall-disk leader T", "slow-disk A 500", "slow-link A B 900", "fail-sync A"];
+    [
+        "full-disk leader", "free-disk A", "stall-disk leader T", "slow-disk A 500", "slow-link A B 900", "fail-sync A",
+        "readdress A", "swap-addresses A B", "copy-disk A", "end-copies", "stall-bulk A B", "limit-link A B 200",
+    ];
 
     /// <summary>Returns a generator of questions about a product, which last for this number of seconds.</summary>
     public static Gen<RandomQuestion> About(string product, int seconds)

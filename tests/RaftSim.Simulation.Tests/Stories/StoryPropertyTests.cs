@@ -93,10 +93,12 @@ public sealed class StoryPropertyTests
         }
 
         Assert.False(isTroubled, "a server is in trouble at the end");
-        Assert.Equal(gone, Split(Find(summary, $"ends without {Names}, which")).Order());
-        Duration from = Find(summary, $"from {Time} on") is { } time ? TimeOf(time) : Duration.Zero;
+        Assert.Equal(gone, Split(Find(summary, $"^In this run, {Names} (?:is|are) removed")).Order());
+        Duration from = Find(summary, $" by {Time}") is { } time ? TimeOf(time) : Duration.Zero;
         Assert.All(story.Lines.Where(line => RunStory.Round(line.At) > from), static line =>
             Assert.Equal(StoryHealth.Healthy, line.Health));
+        Assert.DoesNotContain(story.Sentences, one =>
+            from > Duration.Zero && one.At > from && Find(one.Text, "(admitted|promote[sd])") is not null);
         if (claim is "All servers" && from == Duration.Zero)
         {
             Assert.DoesNotContain(story.Sentences, static one =>

@@ -6,7 +6,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary>A story as a table.</summary>
 /// <param name="Heading">Which run it is.</param>
 /// <param name="Lines">The lines.</param>
-/// <param name="TimesOf">Returns the times of a line in all runs with this outcome; null if the story is of one run.</param>
+/// <param name="TimesOf">Returns the times of a line in all runs that have its events; null if the story is of one run.</param>
 internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
 {
     /// <summary>The titles of the columns.</summary>
