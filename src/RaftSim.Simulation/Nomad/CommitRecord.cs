@@ -22,11 +22,11 @@ internal sealed class CommitRecord(Action lost)
         }
     }
 
-    /// <summary>Notes the log of a new leader.</summary>
-    public void Elected(LogTip tip)
+    /// <summary>Notes the log of a new leader. One that has won an earlier term late will not commit anything.</summary>
+    public void Elected(Term term, LogTip tip)
     {
         Elections++;
-        if (tip.Term < _last.Term || tip.Index < _last.Index)
+        if (term > _last.Term && (tip.Term < _last.Term || tip.Index < _last.Index))
         {
             _last = default;
             lost();

@@ -72,8 +72,7 @@ internal sealed class Gossip
     /// <summary>Announces that the server will leave, then that it has left, and calls an action when that is sent.</summary>
     public void Leave(Action sent)
     {
-        Announce(() => Spread(Members.Of(_process.Number)!),
-            () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
+        Announce(Members.AnnounceLeaving, () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
 
         void Announce(Action spread, Action then)
         {
@@ -140,10 +139,10 @@ internal sealed class Gossip
 
     private void Exchange(int other)
     {
-        Rumour[] ours = [.. Members.Recent];
+        Rumour[] ours = Members.Shared;
         _wires.Call(_process, other, agent =>
         {
-            Rumour[] theirs = [.. agent.Gossip.Members.Recent];
+            Rumour[] theirs = agent.Gossip.Members.Shared;
             agent.Gossip.Merge(ours);
             return () => Merge(theirs);
         });

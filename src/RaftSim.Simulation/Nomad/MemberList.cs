@@ -40,6 +40,9 @@ internal sealed class MemberList
     public IEnumerable<Rumour> Recent =>
         _members.OfType<Member>().Where(static member => !member.IsForgotten).Select(static member => member.Latest);
 
+    /// <summary>What it sends in an exchange of lists. A server that was made to leave must learn that, however late.</summary>
+    public Rumour[] Shared => [.. Recent.Union(All.Where(static one => one.Status == GossipStatus.Left))];
+
     /// <summary>Returns what this server believes about one; null if it has not heard of it.</summary>
     public Rumour? Of(int server) => _members[server]?.Latest;
 
@@ -70,6 +73,13 @@ internal sealed class MemberList
         }
     }
 
+    /// <summary>Announces that this server will leave.</summary>
+    public void AnnounceLeaving()
+    {
+        Rumour own = Of(_process.Number)!;
+        Hear(own with { Incarnation = own.Incarnation + 1, IsLeaving = true }, isOwn: true);
+    }
+
     /// <summary>Handles a rumour from another server.</summary>
     public void Hear(Rumour rumour) => Hear(rumour, isOwn: false);
 
@@ -92,9 +102,10 @@ internal sealed class MemberList
         }
     }
 
-    // Only the server itself can come back from the dead, with a higher incarnation, unless it was forgotten.
+    // Only the server itself can come back from the dead, with a higher incarnation, unless its failure was forgotten.
     private static bool IsNews(Member? known, Rumour rumour) => rumour.Status == GossipStatus.Alive
-        ? known is null or { IsForgotten: true } || rumour.Incarnation > known.Latest.Incarnation
+        ? known is null or { IsForgotten: true, Latest.Status: GossipStatus.Failed }
+            || rumour.Incarnation > known.Latest.Incarnation
         : known is not null && rumour.Incarnation >= known.Latest.Incarnation && rumour.Status > known.Latest.Status;
 
     private void Believe(Member? known, Rumour rumour)

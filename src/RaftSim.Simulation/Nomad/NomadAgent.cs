@@ -14,13 +14,13 @@ internal sealed class NomadAgent
     private static readonly Duration _reconcileInterval = Duration.Seconds(60);
     private static readonly Duration _startMax = Duration.Seconds(1);
     private static readonly Duration _leaveDelay = Duration.Seconds(1);
+    private static readonly Duration _removalCheck = Duration.Milliseconds(50);
     private static readonly Duration _leaveTimeout = Duration.Seconds(5);
 
     private readonly NomadDisk _disk;
     private readonly NomadSite _site;
     private NomadPast? _past;
     private NomadAutopilot? _autopilot;
-    private bool _isLeaving;
 
     /// <summary>Creates a server, which does nothing before <see cref="Start"/> or <see cref="Resume"/>.</summary>
     public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadSite site)
@@ -44,6 +44,9 @@ internal sealed class NomadAgent
 
     /// <summary>Whether it leads and serves requests. That begins a little after the election.</summary>
     public bool IsReady { get; private set; }
+
+    /// <summary>Whether it has got SIGTERM.</summary>
+    public bool IsEnding { get; private set; }
 
     /// <summary>The health that it reports as a leader.</summary>
     public AutopilotState? Health => _autopilot?.State;
@@ -73,20 +76,22 @@ internal sealed class NomadAgent
     /// </summary>
     public void Terminate(Action ended)
     {
-        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !_isLeaving;
+        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !IsEnding;
         if (!leaves && !Process.IsPaused)
         {
             ended();
             return;
         }
 
-        _isLeaving = true;
+        IsEnding = true;
         Process.After(Duration.Zero, !leaves ? ended : () =>
         {
             Process.After(_leaveTimeout, ended);
             Reign?.Remove(server => server.Id == _disk.Id);
-            Gossip.Leave(() => Process.After(_leaveDelay, ended));
+            Gossip.Leave(() => Process.After(_leaveDelay, EndWhenRemoved));
         });
+
+        void EndWhenRemoved() => Process.After(_removalCheck, _disk.Tip.Votes.Contains(_disk.Id) ? EndWhenRemoved : ended);
     }
 
     /// <summary>Serves an operator's request as the leader.</summary>
@@ -116,7 +121,7 @@ internal sealed class NomadAgent
             return;
         }
 
-        _site.Commits.Elected(_disk.Tip);
+        _site.Commits.Elected(_disk.Term, _disk.Tip);
         Reign = new(Process, _disk, _site.Wires, _site.Timeouts, Elections, Committed);
         Reign.Begin();
     }
@@ -164,7 +169,7 @@ internal sealed class NomadAgent
     private void Reconcile(int server)
     {
         Rumour member = Gossip.Members.Of(server)!;
-        if (!IsReady || server == Process.Number)
+        if (!IsReady)
         {
             return;
         }
@@ -173,7 +178,7 @@ internal sealed class NomadAgent
         {
             Reign!.Remove(one => one.Address == member.Tags.Address);
         }
-        else if (member.Status != GossipStatus.Failed)
+        else if (member.Status != GossipStatus.Failed && !member.IsLeaving && server != Process.Number)
         {
             Reign!.Admit(member.Tags.Id, member.Tags.Address);
         }

@@ -34,11 +34,12 @@ internal sealed class NomadPast
             FirstSeen[tags.Id] = described[server].Waiting is { } healthy ? new((describedAt - healthy).Nanos) : LeadsSince;
         }
 
+        bool Votes(int server) => described[server].Waiting is null
+            && !(described[server].IsReplica && cluster.Product == Product.NomadEnterprise);
         Configuration votes = new([.. founders.Select((tags, server) => new ConfiguredServer(
-            tags.Id, tags.Address, default, described[server].Waiting is null ? Suffrage.Voter : Suffrage.NonVoter, default))]);
+            tags.Id, tags.Address, default, Votes(server) ? Suffrage.Voter : Suffrage.NonVoter, default))]);
         Tip = new(new Term(1), new LogIndex(1), votes, new LogIndex(1), cluster.Config);
-        IEnumerable<int> candidates = Enumerable.Range(0, founders.Length)
-            .Where(server => described[server] is { IsDown: false, Waiting: null });
+        IEnumerable<int> candidates = Enumerable.Range(0, founders.Length).Where(server => Votes(server) && !described[server].IsDown);
         Leader = cluster.Leader ?? agenda.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
 
         // Lines that say who has no vote leave nothing to the policy.

@@ -95,15 +95,14 @@ internal sealed class NomadStage : Stage
     /// <summary>Plays the scenario to its end.</summary>
     public SimulationResult Play()
     {
-        RunFor(_warmUp);
-        Script.Begin(Scenario.Duration);
-
         // The rate decides when a dead server is MaxTrailingLogs behind. If it is not known, runs must differ in it.
         if ((Scenario.RequestGap ?? _shortestGap + _agenda.Below(_longestGap - _shortestGap)) is { Nanos: > 0 } gap)
         {
             WriteEvery(gap);
         }
 
+        RunFor(_warmUp);
+        Script.Begin(Scenario.Duration);
         RunFor(Scenario.Duration);
         return new()
         {
@@ -161,8 +160,14 @@ internal sealed class NomadStage : Stage
 
     public override void Shutdown(int server) => Shutdown(server, null);
 
+    // As a service manager does, it waits for a process that is about to end.
     public override void Restart(int server)
     {
+        if (Wires.AgentOf(server) is { IsEnding: true })
+        {
+            Later(Script.LookEvery, () => Restart(server));
+        }
+
         if (IsHere(server) && !IsUp(server))
         {
             Launch(server).Start();

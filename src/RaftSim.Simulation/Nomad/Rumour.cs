@@ -22,4 +22,8 @@ internal enum GossipStatus : byte
 /// <param name="Incarnation">Raised by the server itself to refute what others say.</param>
 /// <param name="Tags">Its id, version and zone.</param>
 /// <param name="From">The server that made the statement.</param>
-internal sealed record Rumour(int About, GossipStatus Status, int Incarnation, Autopilot.AutopilotServer Tags, int From);
+internal sealed record Rumour(int About, GossipStatus Status, int Incarnation, Autopilot.AutopilotServer Tags, int From)
+{
+    /// <summary>Whether the server has announced that it will leave. It still counts as alive, but is not admitted.</summary>
+    public bool IsLeaving { get; init; }
+}

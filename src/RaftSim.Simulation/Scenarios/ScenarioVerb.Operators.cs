@@ -11,6 +11,7 @@ internal sealed partial class ScenarioVerb
 
     private static void Isolate(Stage stage, int[] servers)
     {
+        stage.Script.NotePartition(isSplit: true);
         stage.Tell("{who} is cut off from the others", servers);
         if (servers is [int server])
         {
@@ -20,6 +21,12 @@ internal sealed partial class ScenarioVerb
         {
             stage.Partition(servers);
         }
+    }
+
+    private static void Heal(Stage stage)
+    {
+        stage.Script.NotePartition(isSplit: false);
+        stage.Heal();
     }
 
     private static void Readdress(Stage stage, int[] servers)

@@ -64,7 +64,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
         ["pause", _, _, ..] => At(words[^1], span => Each(words.AsSpan(1..^1), (stage, server) => stage.Pause(server, span))),
         ["partition", _, ..] => Partition(),
         ["block", string from, string to] => Both(from, to, (stage, one, other) => stage.Block(one, other)),
-        ["heal"] => Always(stage => stage.Heal()),
+        ["heal"] => Always(Heal),
         ["cut-link", string one, string other] => Link(one, other, (stage, a, b) => stage.CutLink(a, b)),
         ["mend-link", string one, string other] => Link(one, other, (stage, a, b) => stage.MendLink(a, b)),
         ["flap-link", string one, string other, string every, string span] => FlapLink(one, other, every, span),
@@ -247,6 +247,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
                 Fail($"a partition must name all {stage.ServerCount} servers, or only one side");
             }
 
+            stage.Script.NotePartition(isSplit: true);
             stage.Partition(servers);
         });
     }

@@ -11,6 +11,7 @@ internal sealed class Script(Stage stage)
     private readonly List<Func<bool>> _looks = [];
     private Duration _duration;
     private bool _isLookDue;
+    private bool _isSplit;
     private ulong _choices;
 
     /// <summary>The time between two observations of <see cref="Watch"/>.</summary>
@@ -56,6 +57,18 @@ internal sealed class Script(Stage stage)
     {
         _looks.Add(look);
         LookLater();
+    }
+
+    /// <summary>Notes a new partition, which replaces any earlier one, or with false that the network has healed.</summary>
+    public void NotePartition(bool isSplit)
+    {
+        if (_isSplit && isSplit)
+        {
+            stage.Tell("the earlier partition ends");
+            stage.Teller?.EndQuiet();
+        }
+
+        _isSplit = isSplit;
     }
 
     /// <summary>Lets a link fail and recover repeatedly.</summary>

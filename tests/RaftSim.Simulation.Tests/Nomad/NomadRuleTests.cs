@@ -21,12 +21,14 @@ public sealed class NomadRuleTests
     [Theory]
     [InlineData("servers 6;zones 3;at 1s expect voters 3")]
     [InlineData("servers 4;zones 3;leads s1;waiting s3 healthy 1h;for 80s;at 1s kill s0;at 30s expect no-vote s3;expect vote s3")]
+    [InlineData("servers 5;replica s3;waiting s4;at 1s expect voters 3")]
     [InlineData("version 1.9.0;for 80s;at 1s add 3 version newer;expect version newer;expect voters 3")]
     public void Enterprise_has_zones_and_migrations(string lines) => AssertMet("product nomad enterprise;for 5s", lines);
 
     // Goal: a question about a cluster starts from the described leader, votes and failures, however soon autopilot would act.
     [Theory]
     [InlineData("leads s2;at 0s expect leader s2")]
+    [InlineData("timing raft_multiplier=10;requests every 50ms;never unhealthy")]
     [InlineData("servers 5;waiting s3 s4 healthy 1m;for 90s;at 10s kill s0 s1;expect no-leader")]
     [InlineData("servers 5;down s3 s4;for 90s;at 10s kill s0;expect no-leader")]
     [InlineData("servers 4;autopilot ServerStabilizationTime=1h;waiting s0 healthy 59m;"
@@ -37,7 +39,7 @@ public sealed class NomadRuleTests
     [Theory]
     [InlineData("leads s0;for 200s;at 1s isolate s0;at 8s expect leader;at 70s expect removed s0;at 70s heal;expect voters 3")]
     [InlineData("leads s0;at 1s kill s1 s2;at 2s expect no-leader")]
-    [InlineData("leads s0;for 80s;at 1s cut-link s0 s1;expect leader s0;expect voters 3;expect unhealthy")]
+    [InlineData("leads s0;for 100s;at 1s cut-link s0 s1;expect leader s0;expect voters 3;expect unhealthy")]
     [InlineData("leads s0;for 20s;at 1s delay s2 400ms;at 1s expect unhealthy within 15s;expect leader s0")]
     public void Faults_of_the_network_have_Nomads_effects(string lines) => AssertMet("product nomad;for 5s", lines);
 
@@ -50,6 +52,26 @@ public sealed class NomadRuleTests
     [InlineData("leads s0;for 100s;at 1s wipe s1;at 6s restart s1;at 7s expect unhealthy within 4s;expect vote s1")]
     [InlineData("version 1.9.0;for 80s;at 1s upgrade all 1.10.0;expect version 1.10.0;expect voters 3;expect healthy")]
     public void Requests_of_operators_have_Nomads_effects(string lines) => AssertMet("product nomad;for 5s", lines);
+
+    // Goal: servers that leave do so as in Nomad: together with the leader, and with a restart before they have ended.
+    [Theory]
+    [InlineData("for 20s;at 1s stop s0 s1;expect leader s2;expect servers 1")]
+    [InlineData("for 40s;at 1s stop s1;at 2s restart s1;expect voters 3")]
+    public void A_server_that_leaves_waits_for_its_removal(string lines) =>
+        AssertMet("product nomad;timing leave_on_terminate=true;leads s0", lines);
+
+    // Goal: a candidate that wins an old term late has lost no data.
+    [Fact]
+    public void A_late_leader_of_an_old_term_is_harmless() => Assert.True(Tell(
+        "product nomad;for 30s", "leads s0;at 1s delay all 50ms;at 2s transfer s0 s1;at 2100ms pause s1 20s", 1).Survives);
+
+    // Goal: a new partition replaces the last one, and the story says so.
+    [Theory]
+    [InlineData("nomad")]
+    [InlineData("raftsim")]
+    public void The_end_of_an_earlier_partition_is_in_the_story(string product) => Assert.Single(
+        Tell($"product {product};for 9s", "at 1s isolate s1;at 3s isolate s2;at 5s heal;at 7s partition s0", 1).Lines,
+        static line => line.Text.Contains("The earlier partition ends.", StringComparison.Ordinal));
 
     // Goal: a suspicion lasts 30 s with five servers. With six it needs four confirmations for that, and it grows from eleven.
     [Theory]

@@ -6,7 +6,8 @@ namespace RaftSim.Simulation.Tests.Nomad;
 /// <summary>Tests that the model of Nomad is a correct Raft, so that no verdict comes from a fault of the model.</summary>
 public sealed class NomadSafetyTests
 {
-    // Servers that start on two sides of a partition would form two pools of gossip, which never merge.
+    // Servers that join on two sides of a partition would form two pools of gossip, which never merge. So a restart
+    // comes with a healed network, at least 2 s before the next fault.
     private static readonly string[] _faults =
     [
         "kill any 1", "kill any 2", "crash any 1", "stop any 1", "heal;restart all", "pause any 1 7s", "pause any 1 50s",
@@ -30,8 +31,8 @@ public sealed class NomadSafetyTests
         int servers = 3 + (int)random.Below(4);
         string[] steps =
         [
-            .. from _ in Enumerable.Range(0, 8)
-               let at = random.Below(120_000)
+            .. from step in Enumerable.Range(0, 8)
+               let at = (step * 15_000) + (int)random.Below(13_000)
                from verb in _faults[random.Below((ulong)_faults.Length)].Split(';')
                select $"at {at}ms {verb}",
         ];
