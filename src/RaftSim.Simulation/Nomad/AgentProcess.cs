@@ -23,6 +23,9 @@ internal sealed class AgentProcess(int number, Agenda agenda)
     /// <summary>Whether the process is paused now.</summary>
     public bool IsPaused => agenda.Now < PausedUntil;
 
+    /// <summary>The processes to which this one keeps a connection for requests, by the numbers of their servers.</summary>
+    public SortedDictionary<int, AgentProcess> Connections { get; } = [];
+
     /// <summary>Schedules an action of this process.</summary>
     public void After(Duration span, Action action) => agenda.After(span, action, this);
 

@@ -79,13 +79,20 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
         {
             site.Wires.Call(process, server.About, agent =>
             {
+                // The first request after a server's restart fails on the old connection.
+                if (process.Connections.Remove(server.About, out AgentProcess? old) && old != agent.Process)
+                {
+                    return static () => { };
+                }
+
+                process.Connections.Add(server.About, agent.Process);
                 ServerStats stats = agent.Elections.Stats;
                 return () =>
                 {
                     fetched.Add(new(server.Tags.Id, stats));
                     End(fetched.Count == asked.Length);
                 };
-            });
+            }, () => process.Connections.Remove(server.About));
         }
 
         process.After(_statsTimeout, () => End(true));

@@ -42,7 +42,7 @@ internal sealed class NomadPast
         IEnumerable<int> candidates = Enumerable.Range(0, founders.Length).Where(server => Votes(server) && !described[server].IsDown);
         Leader = cluster.Leader ?? agenda.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
 
-        // Lines that say who has no vote leave nothing to the policy.
+        // Lines that name the servers without a vote leave nothing to the policy.
         bool isOpen = Array.TrueForAll(described, static one => one.Waiting is null);
         for (int round = 0; isOpen && round < RoundsMax && Leader is not null; round++)
         {

@@ -59,7 +59,7 @@ internal sealed class NomadReign(
     public void Admit(ServerId id, ServerAddress address)
     {
         Remove(server => server.Address == address && server.Id != id);
-        ConfiguredServer added = new(id, address, default, Suffrage.NonVoter, default);
+        ConfiguredServer added = new(id, address, default, Suffrage.NonVoter, Tip.Index.Next);
         Change(votes => votes.Contains(id) ? [.. votes.Servers] : [.. votes.Servers, added]);
     }
 

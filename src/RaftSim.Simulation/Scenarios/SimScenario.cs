@@ -177,7 +177,7 @@ public sealed record SimScenario
         if (Cluster.Product != Product.RaftSim)
         {
             throw new InvalidOperationException(
-                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; use Tell or raftsim what-if");
+                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; ask it with raftsim what-if");
         }
 
         Func<SimOptions, SimOptions> make = adjust ?? (options => options);

@@ -32,7 +32,7 @@ internal sealed class FinalRest(SimWorld world, SimScenario scenario)
         Duration end = world.Now + scenario.Duration;
 
         // In this time, autopilot begins and ends a round of health checks.
-        Duration quiet = world.At(0).Options.AutopilotStateInterval * 3 / 2;
+        Duration quiet = world.Servers[0].Options.AutopilotStateInterval * 3 / 2;
         while (world.Now + Script.LookEvery < end)
         {
             LogIndex committed = world.Committed;

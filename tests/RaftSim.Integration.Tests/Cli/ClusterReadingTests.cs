@@ -140,7 +140,7 @@ public sealed class ClusterReadingTests
 
     // Goal: a cluster that has lost its majority before gossip notices is not treated as healthy.
     [Fact]
-    public async Task A_cluster_without_a_leader_whose_servers_look_alive_is_refused()
+    public async Task A_cluster_with_living_servers_and_no_leader_is_refused()
     {
         UsageException refusal = await Assert.ThrowsAsync<UsageException>((FakeNomad.With() with { Leader = null }).ReadAsync);
 

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>Tests that the quick runs of what-if tell the same stories as runs with all checkers.</summary>
+/// <summary>Tests that the quick runs of what-if have the same stories as runs with all checkers.</summary>
 public sealed class QuickStoryTests
 {
     private const string Checker = "linearizability";
@@ -43,7 +43,7 @@ public sealed class QuickStoryTests
 
     // Goal: whatever happens to the servers, nothing of the story is lost in the time that a quick run skips.
     [Fact]
-    public void A_quick_run_tells_the_same_story_for_random_questions()
+    public void A_quick_run_has_the_same_story_for_random_questions()
     {
         Gen<string> step =
             from at in Gen.Choose(0, 12_000)
