@@ -107,7 +107,7 @@ public sealed class ClusterReadingTests
         Assert.Contains(read.Found.Concat(read.Assumed), line => line.Contains(said, StringComparison.Ordinal));
     }
 
-    // Goal: a server that should have had its vote long ago is pointed out, unless it stands by in its zone.
+    // Goal: a server that should have had its vote long ago is pointed out, unless it is a standby of its zone.
     [Theory]
     [InlineData("1.11.3", true)]
     [InlineData("1.11.3+ent", false)]

@@ -99,7 +99,7 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
     {
         ["ID"] = server.Id,
         ["Node"] = $"{server.Name}.{server.Region}",
-        ["Leader"] = string.Equals(server.Name, Leader, StringComparison.Ordinal),
+        [nameof(Leader)] = string.Equals(server.Name, Leader, StringComparison.Ordinal),
         ["Voter"] = server.IsVoter,
     };
 

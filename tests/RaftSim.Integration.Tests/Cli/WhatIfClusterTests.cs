@@ -72,7 +72,7 @@ public sealed class WhatIfClusterTests : IDisposable
 
     // Goal: a refusal, or an answer of another program, is an error of one line.
     [Theory]
-    [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied)")]
+    [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied); --token must give a token that")]
     [InlineData(200, "{}", "did not respond like Nomad's API: Servers is missing")]
     [InlineData(200, "<html>", "did not respond like a RaftSim server: ")]
     [InlineData(200, "[1]", "did not respond like Nomad's API: ")]

@@ -41,7 +41,7 @@ internal sealed record ClusterAnswers
         bool isStale = raft.Status == HttpStatusCode.InternalServerError;
         string query = isStale ? "?stale" : "";
         var health = isStale ? default : await client.PeekAsync("/v1/operator/autopilot/health", Failure, cancellation);
-        JsonNode[] judged = health.Body?["Servers"] is JsonArray ? ListIn(health.Body, "Servers") : [];
+        JsonNode[] judged = health.Body?[nameof(Servers)] is JsonArray ? ListIn(health.Body, nameof(Servers)) : [];
         JsonNode[] servers = raft switch
         {
             (HttpStatusCode.OK, { } body, _) => ListIn(body, "Servers"),
@@ -63,7 +63,18 @@ internal sealed record ClusterAnswers
             IsStale = isStale,
         };
 
-        Task<JsonNode> RequireAsync(string path) => client.AskJsonAsync(HttpMethod.Get, path, null, Failure, cancellation);
+        async Task<JsonNode> RequireAsync(string path)
+        {
+            try
+            {
+                return await client.AskJsonAsync(HttpMethod.Get, path, null, Failure, cancellation);
+            }
+            catch (UsageException e) when (e.Message.Contains("response code: 403", StringComparison.Ordinal))
+            {
+                string token = isStale ? "a management token, as there is no leader" : "a token that reads operator and node";
+                throw UsageException.Whole($"{e.Message}; --token must give {token}");
+            }
+        }
     }
 
     /// <summary>Returns the value at a path of property names as text; empty if there is none.</summary>

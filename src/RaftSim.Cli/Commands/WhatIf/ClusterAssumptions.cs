@@ -103,7 +103,7 @@ internal static class ClusterAssumptions
         yield return If(
             report.Product != Product.RaftSim && report.Servers.Where(static server => server.Version.Length > 0)
                 .DistinctBy(static server => server.IsEnterprise).Skip(1).Any(),
-            $"The servers run both editions, and the leader's decides what autopilot does. Every leader is simulated as "
+            "The servers run both editions, and the leader's decides what autopilot does. Every leader is simulated as "
                 + $"{report.Product.Title()}; --product chooses the other edition.");
         yield return If(
             report.Product == Product.NomadEnterprise,

@@ -27,8 +27,12 @@ internal static class ClusterFindings
     {
         bool isOneVersion = Groups(report, static server => server.Version).Count() == 1;
         string version = isOneVersion ? $" {report.UsualVersion}" : "";
-        string kind = report.Product == Product.Nomad ? ", community edition"
-            : report.Engine.Length > 0 ? $", engine {report.Engine}" : "";
+        string kind = report switch
+        {
+            { Product: Product.Nomad } => ", community edition",
+            { Engine.Length: > 0 } => $", engine {report.Engine}",
+            _ => "",
+        };
         string servers = report.Servers.Count == 1 ? "server" : "servers";
         yield return string.Create(
             CultureInfo.InvariantCulture, $"{report.Product.Title()}{version}{kind}, {report.Servers.Count} {servers}.");

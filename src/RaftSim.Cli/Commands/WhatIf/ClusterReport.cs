@@ -28,7 +28,8 @@ internal sealed class ClusterReport
         // Only the leader runs autopilot, so its edition decides.
         bool isEnterprise = Leader?.IsEnterprise ?? Servers.All(static server => server.IsEnterprise || server.Version is "");
         bool isNomad = OwnConfig?["RaftSim"] is null && (OwnConfig?["Server"] is not null || Servers.Any(IsOfNomad));
-        Product = !isNomad ? Product.RaftSim : isEnterprise ? Product.NomadEnterprise : Product.Nomad;
+        Product edition = isEnterprise ? Product.NomadEnterprise : Product.Nomad;
+        Product = isNomad ? edition : Product.RaftSim;
         Timing = string.Join(' ', ReadTiming());
         Autopilot = ReadAutopilot(answers.Settings);
     }

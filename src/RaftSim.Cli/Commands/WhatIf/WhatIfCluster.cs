@@ -38,10 +38,9 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         int alive = report.Servers.Count(static server => server is { IsVoter: true, IsDown: false });
         if (report.Leader is null && alive > voters / 2)
         {
-            throw new UsageException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{address}: no leader answers, although {alive} of {voters} voters look alive, so it is not known which are "
-                    + $"down or cut off; ask again in a minute, or ask another server"));
+            string share = string.Create(CultureInfo.InvariantCulture, $"{alive} of {voters}");
+            throw new UsageException($"{address}: no leader answers, although {share} voters look alive, so it is not known "
+                + "which are down or cut off; ask again in a minute, or ask another server");
         }
     }
 

@@ -1,0 +1,146 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Simulation.Tests.Recordings;
+
+/// <summary>One run of a real cluster, in the format of tests/WhatIf/README.md, and the question that describes it.</summary>
+internal sealed partial class RecordedRun
+{
+    /// <summary>The time of a question at which second 0 of a recording is.</summary>
+    public const decimal Start = 10;
+
+    private readonly string[] _cluster;
+    private readonly (decimal At, string Source, string Text)[] _lines;
+    private readonly string _leader;
+    private readonly decimal _length;
+    private readonly decimal _longestWait;
+
+    private RecordedRun(string cluster, string run)
+    {
+        _cluster = cluster.Split('\n');
+        string[] lines = run.TrimEnd().Split('\n');
+        Match title = Title().Match(lines[0]);
+        Assert.True(title.Success, $"not the title of a run: {lines[0]}");
+        (_leader, _length, _longestWait) = (title.Groups["leader"].Value, Number(title, "length"), Number(title, "wait"));
+        _lines =
+        [
+            .. lines[1..].Select(static line => line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries))
+                .Select(static words => (decimal.Parse(words[0], CultureInfo.InvariantCulture), words[1], words[2].Trim())),
+        ];
+        Actions =
+        [
+            .. _lines.Where(static line => line.Source is "action")
+                .Select(static line => (Math.Round(line.At), line.Text.Split(' ')[0], line.Text.Split(' ')[1])),
+        ];
+    }
+
+    /// <summary>What was done to the servers, in whole seconds.</summary>
+    public IReadOnlyList<(decimal At, string Verb, string Server)> Actions { get; }
+
+    /// <summary>The question about this run. It has the cluster at second 0 and the actions, and nothing that followed.</summary>
+    public string Question => string.Join(
+        '\n',
+        [
+            .. _cluster, $"leads {_leader}", .. FirstNonVoters.Select(static server => $"waiting {server}"),
+            FormattableString.Invariant($"for {Start + _length}s"),
+            .. Actions.Where(static action => action.Verb is not "resume").Select(LineOf),
+        ]);
+
+    private string[] Founders => _cluster.Single(static line => line.StartsWith("servers ", StringComparison.Ordinal))
+        .Split(' ')[1..];
+
+    private string[] FirstNonVoters =>
+        List(_lines.LastOrDefault(static line => line is { At: < 0, Source: "raft" }).Text ?? "", "nonvoters");
+
+    /// <summary>Reads the runs of a recording.</summary>
+    public static RecordedRun[] ReadAll(string recording)
+    {
+        string[] parts = recording.ReplaceLineEndings("\n").Split("\n\n");
+        return [.. parts[1..].Select(run => new RecordedRun(parts[0], run))];
+    }
+
+    /// <summary>
+    /// Describes a server without its name. Servers with the same role are interchangeable: chance decides which of them
+    /// is removed first, for example.
+    /// </summary>
+    public string RoleOf(string server)
+    {
+        string other = FirstNonVoters.Contains(server, StringComparer.Ordinal) ? "non-voter" : "server";
+        string first = server.Equals(_leader, StringComparison.Ordinal) ? "leader" : other;
+        IEnumerable<string> fate = Actions.Where(action => action.Server.Equals(server, StringComparison.Ordinal))
+            .Select(static action => FormattableString.Invariant($"{action.Verb} at {action.At}"));
+        return string.Join('/', [first, .. fate]);
+    }
+
+    /// <summary>What the real cluster did.</summary>
+    public Course Observe()
+    {
+        Course course = new(this, _longestWait);
+        (string leader, string[] nonVoters) = (_leader, FirstNonVoters);
+        string[] voters = [.. Founders.Except(nonVoters, StringComparer.Ordinal)];
+        int tolerance = 0;
+        foreach ((decimal at, string source, string text) in _lines)
+        {
+            if (source is "raft" && at >= 0)
+            {
+                string[] members = [.. List(text, "voters"), .. List(text, "nonvoters")];
+                Note(at, StoryEventKind.NewLeader, List(text, "leader"), [leader]);
+                Note(at, StoryEventKind.Admitted, members, [.. voters, .. nonVoters]);
+                Note(at, StoryEventKind.Promoted, List(text, "voters"), voters);
+                Note(at, StoryEventKind.Removed, [.. voters, .. nonVoters], members);
+                leader = string.Concat(List(text, "leader"));
+                (voters, nonVoters) = (List(text, "voters"), List(text, "nonvoters"));
+            }
+            else if (Health().Match(text) is { Success: true } health)
+            {
+                // A new leader first answers 429 without any servers.
+                string[] unhealthy = List(text, "unhealthy");
+                bool isReport = unhealthy.Length > 0 || text.StartsWith("200", StringComparison.Ordinal);
+                Note(at, StoryEventKind.Unhealthy, unhealthy, []);
+                Note(at, StoryEventKind.HealthyAgain, isReport ? [.. voters, .. nonVoters] : [], unhealthy);
+                tolerance = (int)Number(health, "tolerance");
+            }
+        }
+
+        return course.End(leader.Length > 0, tolerance, voters, nonVoters);
+
+        void Note(decimal at, StoryEventKind kind, string[] servers, string[] except)
+        {
+            foreach (string server in servers.Except(except, StringComparer.Ordinal))
+            {
+                course.Note(at, kind, server);
+            }
+        }
+    }
+
+    private string LineOf((decimal At, string Verb, string Server) action)
+    {
+        string what = action.Verb switch
+        {
+            "add" => "add 1",
+            "remove" => $"remove leader {action.Server}",
+            "pause" => FormattableString.Invariant($"pause {action.Server} {ResumedAt() - action.At}s"),
+            _ => $"{action.Verb} {action.Server}",
+        };
+        return FormattableString.Invariant($"at {Start + action.At}s {what}");
+
+        decimal ResumedAt() => Actions.First(
+            later => later.At > action.At && later.Server.Equals(action.Server, StringComparison.Ordinal)).At;
+    }
+
+    private static string[] List(string text, string name) => $" {text}".Split($" {name}=[") is [_, string rest]
+        ? rest[..rest.IndexOf(']', StringComparison.Ordinal)].Split(", ", StringSplitOptions.RemoveEmptyEntries)
+        : [];
+
+    private static decimal Number(Match match, string name) =>
+        decimal.Parse(match.Groups[name].Value, CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(
+        @"^run: leader (?<leader>\w+), watched for (?<length>\d+) s, longest time without a write (?<wait>[\d.]+) s",
+        RegexOptions.None, 10_000)]
+    private static partial Regex Title();
+
+    [GeneratedRegex(@"^\d+ tolerance=(?<tolerance>\d+)", RegexOptions.None, 10_000)]
+    private static partial Regex Health();
+}

@@ -1,0 +1,98 @@
+using RaftSim.Conformance;
+using RaftSim.Tidy;
+
+namespace RaftSim.Simulation.Tests.Recordings;
+
+/// <summary>What-if predicts what real clusters did: the recordings of tests/WhatIf.</summary>
+public sealed class RecordingTests
+{
+    private const string Stored = "../WhatIf/recordings";
+    private const string Page = "../../docs/WHAT_IF.md";
+
+    // Goal: for every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
+    // the manual's table has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.
+    [Theory]
+    [InlineData("nomad", 200)]
+    [InlineData("builtin", 40)]
+    public void Stories_agree_with_real_clusters(string kind, int seeds)
+    {
+        string? fresh = Environment.GetEnvironmentVariable("RECORDINGS");
+        Comparison[] all = Compare($"{fresh ?? Stored}/{kind}", fresh is null ? seeds : 200);
+
+        string[] misses = [.. Comparison.Misses(all)];
+        Assert.True(misses.Length == 0, string.Join('\n', misses));
+        if (fresh is null)
+        {
+            CheckTable(kind, all);
+        }
+    }
+
+    // Goal: a cluster with the engine dotnext, which is not simulated, ends as predicted. The manual shows how its times differ.
+    [Fact]
+    public void Clusters_of_DotNext_end_as_predicted()
+    {
+        Comparison[] all = Compare($"{Stored}/dotnext", Repeats.Of(1, 20));
+
+        Assert.Empty(all.SelectMany(static one => one.OutcomeMisses()));
+        CheckTable("dotnext", all);
+    }
+
+    // Goal: each rule can fail: the wrong product, a missing setting or events in another order do not pass.
+    [Theory]
+    [InlineData("nomad/kill-2-then-1", "product nomad", "product raftsim", "outcome")]
+    [InlineData("nomad/kill-follower", "product nomad", "product raftsim", "range")]
+    [InlineData("nomad/zones", "product nomad", "product nomad-enterprise", "outcome")]
+    [InlineData("builtin/kill-follower", "product raftsim", "product nomad", "outcome")]
+    [InlineData("builtin/reboot-follower", "product raftsim", "product nomad", "order")]
+    [InlineData("nomad/stop-leader-mult5", "raft_multiplier=5", "raft_multiplier=1", "range")]
+    [InlineData("nomad/stop-leader-leave", "leave_on_terminate=true", "leave_on_terminate=false", "outcome")]
+    [InlineData("nomad/kill-leader-back", "2.44 raft", "9.44 raft", "order")]
+    public void A_wrong_question_or_recording_is_noticed(string name, string right, string wrong, string rule)
+    {
+        string recording = Golden.Read($"{Stored}/{name}.txt").Replace(right, wrong, StringComparison.Ordinal);
+
+        Assert.Contains(
+            Comparison.Misses([new(name, recording, 3)]), miss => miss.StartsWith($"{rule}: ", StringComparison.Ordinal));
+    }
+
+    // Goal: times that are each possible, but always early, break the rule for medians: in one scenario, and over several.
+    [Theory]
+    [InlineData(Comparison.SampleMin, 1)]
+    [InlineData(1, Comparison.SampleMin)]
+    public void Times_that_are_always_early_are_noticed(int runs, int scenarios)
+    {
+        string[] parts = Golden.Read($"{Stored}/nomad/add-server.txt").Split("\n\n");
+        string early = parts[1].Replace("22.79 raft", "11.50 raft", StringComparison.Ordinal);
+        Comparison one = new("early", string.Join("\n\n", [parts[0], .. Enumerable.Repeat(early, runs)]), 30);
+
+        string miss = Assert.Single(Comparison.Misses([.. Enumerable.Repeat(one, scenarios)]));
+        Assert.StartsWith("median: ", miss, StringComparison.Ordinal);
+    }
+
+    private static void CheckTable(string kind, Comparison[] all)
+    {
+        if (Repeats.AreFull)
+        {
+            Golden.Check(Page, ComparisonTable.Into(Golden.Read(Page), kind, all));
+        }
+    }
+
+    private static Comparison[] Compare(string folder, int seeds)
+    {
+        string[] names = [.. Golden.Find(folder, "*.txt").Select(static file => file[..^".txt".Length])];
+        Assert.NotEmpty(names);
+        return [.. names.Order(StringComparer.Ordinal).Select(name => Compare(name, Golden.Read($"{folder}/{name}.txt"), seeds))];
+    }
+
+    // More seeds only add orders and widen ranges, so the quick test stops when those so far suffice.
+    private static Comparison Compare(string name, string recording, int seeds)
+    {
+        Comparison comparison = new(name, recording, Math.Min(seeds, Repeats.Of(3, seeds)));
+        while (comparison.Seeds < seeds && Comparison.Misses([comparison]).Any())
+        {
+            comparison = new(name, recording, Math.Min(seeds, comparison.Seeds * 3));
+        }
+
+        return comparison;
+    }
+}
