@@ -39,7 +39,8 @@ internal sealed class NomadPast
         Configuration votes = new([.. founders.Select((tags, server) => new ConfiguredServer(
             tags.Id, tags.Address, default, Votes(server) ? Suffrage.Voter : Suffrage.NonVoter, default))]);
         Tip = new(new Term(1), new LogIndex(1), votes, new LogIndex(1), cluster.Config);
-        IEnumerable<int> candidates = Enumerable.Range(0, founders.Length).Where(server => Votes(server) && !described[server].IsDown);
+        IEnumerable<int> candidates =
+            Enumerable.Range(0, founders.Length).Where(server => Votes(server) && !described[server].IsDown);
         Leader = cluster.Leader ?? agenda.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
 
         // Lines that name the servers without a vote leave nothing to the policy.
