@@ -42,15 +42,17 @@ class LiveCluster:
         self.zones = dict(zip(self.servers, scenario.zones))
 
     def form(self):
-        """Starts the first servers, and returns the autopilot settings when they are in force."""
+        """Starts the first servers, and returns the time of the election, and the autopilot settings when they are in force."""
         for server in self.founders:
             self.act("add", server.name)
+        self.leader()
+        elected = time.monotonic()
         self.wait_for(HEALTH, lambda health: len(health["Voters"]) == len(self.founders))
 
         # The first setting is the default of both products, which server.hcl changes for the sake of another test.
         settings = self.wait_for(SETTINGS) | {"LastContactThreshold": "200ms"} | self.scenario.autopilot
         self.wait_for(SETTINGS, body=settings)
-        return settings
+        return elected, settings
 
     def wait_for(self, path, condition=bool, body=None):
         end = time.monotonic() + PATIENCE_SECONDS
