@@ -1,9 +1,14 @@
 using RaftSim.Cli;
 
-// This comes first, because everything before it is done twice.
-if (args is ["what-if", ..] && ShortRunSettings.AddTo(ProcessRestart.Variables()) is { } variables)
+// This comes first, because everything before a restart is done twice.
+if (args is ["what-if", ..])
 {
-    ProcessRestart.Run(variables);
+    if (ShortRunSettings.AddTo(ProcessRestart.Variables()) is { } variables)
+    {
+        ProcessRestart.Run(variables);
+    }
+
+    WarmUp.Begin();
 }
 
 using Interruption interruption = new();
