@@ -57,10 +57,10 @@ public sealed class QuickStoryTests
                 "CleanupDeadServers=true", "CleanupDeadServers=false", "MinQuorum=3", "ServerStabilizationTime=2s")
             from steps in Gen.Choose(1, 3).SelectMany(count => step.ArrayOf(count))
             select $"servers {servers}\nautopilot {setting}\nfor 50s\n{string.Join('\n', steps)}";
-        Prop.ForAll(questions.ToArbitrary(), Gen.Choose(1, 1_000).ToArbitrary(), static (question, seed) =>
-        {
-            Compare(question, (ulong)seed);
-        }).Check(Property.Config.WithMaxTest(Repeats.Of(10, 1_000)));
+        Prop.ForAll(questions.ToArbitrary(), Gen.Choose(1, 1_000).ToArbitrary(), AssertSame)
+            .Check(Property.Config.WithMaxTest(Repeats.Of(10, 1_000)));
+
+        static void AssertSame(string question, int seed) => Compare(question, (ulong)seed);
     }
 
     // Goal: where correct servers can break a rule, all checkers watch every run.
