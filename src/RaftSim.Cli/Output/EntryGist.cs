@@ -41,6 +41,7 @@ internal static class EntryGist
         string what = command switch
         {
             UserCommand user => $"user command of {Number((ulong)user.Payload.Length)} bytes",
+            TickCommand tick => $"cluster time {tick.Clock.Rounded()}",
             SessionCommand session => Of(session.Use, session.Payload.Length),
             WriteRecordsCommand write => $"writes {string.Join(", ", write.Writes.Select(static one => one.Name))}",
             RestoreCommand restore => Of(restore.Step, restore.Payload.Length),

@@ -93,7 +93,7 @@ public sealed record RaftOptions
     /// value. 0 to 200,000; default 100,000 (10 percent), which is more than time services use to correct clocks
     /// gradually (chrony: up to 83,333).
     /// </summary>
-    [Description("With read leases: maximum clock drift, in parts per million")]
+    [Description("Maximum clock drift in parts per million, for read leases and the cluster's time")]
     public int ClockDriftPpmMax { get; init; } = ClockDriftPpmDefault;
 
     /// <summary>

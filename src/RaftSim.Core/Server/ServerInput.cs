@@ -68,7 +68,11 @@ public readonly record struct ApplyResult(
     LogIndex Index,
     ReadOnlyMemory<byte> Result,
     ApplyOutcome Outcome = ApplyOutcome.Applied,
-    LogIndex RepeatOf = default);
+    LogIndex RepeatOf = default)
+{
+    /// <summary>The <see cref="IStateMachine.WakeAt"/> after the entry.</summary>
+    internal TimeSpan? WakeAt { get; init; }
+}
 
 /// <summary>The result of a query to the user's state machine.</summary>
 /// <param name="Result">The answer; <see langword="null"/> after a failure.</param>

@@ -20,6 +20,8 @@ internal static class CommandWire
     private const int Session = 8;
     private const int Restore = 9;
     private const int WriteRecords = 12;
+    private const int Clock = 13;
+    private const int Tick = 14;
 
     public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
         TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem)
@@ -44,6 +46,7 @@ internal static class CommandWire
             + ProtoSize.Fixed(Incarnation, command.Id.Incarnation)
             + ProtoSize.Number(Sequence, command.Id.Sequence)
             + ProtoSize.Fixed(Time, time)
+            + ProtoSize.Number(Clock, (ulong)command.Clock.Nanos)
             + ProtoSize.Bytes(field, bodyBytes)];
         ProtoWriter writer = new(bytes);
         writer.Byte(WireCodec.Version);
@@ -51,6 +54,7 @@ internal static class CommandWire
         writer.Fixed(Incarnation, command.Id.Incarnation);
         writer.Number(Sequence, command.Id.Sequence);
         writer.Fixed(Time, time);
+        writer.Number(Clock, (ulong)command.Clock.Nanos);
         if (body is null)
         {
             writer.PresentBytes(field, payload!.Value.Span);
@@ -69,7 +73,7 @@ internal static class CommandWire
     public static ClusterCommand Read(ReadOnlyMemory<byte> bytes, TextCache? cache)
     {
         ServerId origin = default;
-        ulong incarnation = 0, sequence = 0, time = 0;
+        ulong incarnation = 0, sequence = 0, time = 0, clock = 0;
         int bodyField = 0;
         Range body = default;
         ProtoReader reader = new(bytes.Span);
@@ -81,7 +85,8 @@ internal static class CommandWire
                 case Incarnation: incarnation = reader.Fixed(); break;
                 case Sequence: sequence = reader.Number(); break;
                 case Time: time = reader.Fixed(); break;
-                case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords:
+                case Clock: clock = reader.Number(); break;
+                case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords or Tick:
                     bodyField = field;
                     body = reader.Bytes();
                     break;
@@ -91,10 +96,13 @@ internal static class CommandWire
 
         CommandId id = new(origin, incarnation, sequence);
         WallTime stamp = new(unchecked((long)time));
+        Duration at = ClusterState.ClockOf(clock);
         switch (bodyField)
         {
             case User:
-                return new UserCommand(bytes[body]) { Id = id, Time = stamp };
+                return new UserCommand(bytes[body]) { Id = id, Time = stamp, Clock = at };
+            case Tick:
+                return new TickCommand { Id = id, Time = stamp, Clock = at };
             case InitializeAutopilot:
                 Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, bytes[body]);
                 return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = stamp };
@@ -108,13 +116,13 @@ internal static class CommandWire
                 };
             case Session:
                 Proto.SessionCommand session = EnvelopeWire.Parse(Proto.SessionCommand.Parser, bytes[body]);
-                return new SessionCommand(SessionMap.From(session), session.Payload.Memory) { Id = id, Time = stamp };
+                return new SessionCommand(SessionMap.From(session), session.Payload.Memory) { Id = id, Time = stamp, Clock = at };
             case WriteRecords:
                 Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, bytes[body]);
                 return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = stamp };
             case Restore:
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, bytes[body]);
-                return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory) { Id = id, Time = stamp };
+                return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory) { Id = id, Time = stamp, Clock = at };
             default:
                 throw new WireFormatException("the command is missing or of an unknown kind");
         }
@@ -124,6 +132,7 @@ internal static class CommandWire
     private static (int Field, IMessage? Body, ReadOnlyMemory<byte>? Payload) Body(ClusterCommand command) => command switch
     {
         UserCommand user => (User, null, user.Payload),
+        TickCommand => (Tick, null, ReadOnlyMemory<byte>.Empty),
         SessionCommand session => (Session, SessionMap.To(session), session.Payload),
         RestoreCommand restore => (Restore, SnapshotMap.To(restore.Step, restore.Payload), restore.Payload),
         WriteRecordsCommand write => (WriteRecords, RecordMap.To(write.Writes), NoPayload),

@@ -70,11 +70,12 @@ internal static class SnapshotMap
         Verb = (uint)step.Verb,
         Restore = step.Restore.Value,
         Number = step.Number,
+        SavedIndex = step.SavedIndex.Value,
         Payload = UnsafeByteOperations.UnsafeWrap(payload),
     };
 
     public static RestoreStep From(Proto.RestoreCommand command) => command.Verb is >= 1 and <= (uint)RestoreVerb.Abandon
-        ? new((RestoreVerb)command.Verb, new(command.Restore), command.Number)
+        ? new((RestoreVerb)command.Verb, new(command.Restore), command.Number) { SavedIndex = new(command.SavedIndex) }
         : throw new WireFormatException($"verb {command.Verb} for a restore");
 
     /// <summary>Encodes a manifest.</summary>
@@ -91,6 +92,8 @@ internal static class SnapshotMap
             Content = Content,
             Records = { manifest.Records.Select(RecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
+            Clock = (ulong)manifest.Clock.Nanos,
+            IndexShift = manifest.IndexShift,
         };
         return result.ToByteArray();
     }
@@ -118,6 +121,8 @@ internal static class SnapshotMap
             {
                 Records = [.. manifest.Records.Select(RecordMap.From)],
                 RecordsIndex = new(manifest.RecordsIndex),
+                Clock = ClusterState.ClockOf(manifest.Clock),
+                IndexShift = manifest.IndexShift,
             };
         }
         catch (WireFormatException fault)

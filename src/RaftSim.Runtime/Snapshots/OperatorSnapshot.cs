@@ -102,8 +102,8 @@ internal static class OperatorSnapshot
             }
         }
 
-        Task<ServerReply> StepAsync(RestoreVerb verb, ulong number, ReadOnlyMemory<byte> payload) =>
-            server.RequestAsync(new RestoreSnapshotRequest(new(verb, restore, number), payload), cancellation);
+        Task<ServerReply> StepAsync(RestoreVerb verb, ulong number, ReadOnlyMemory<byte> payload) => server.RequestAsync(
+            new RestoreSnapshotRequest(new(verb, restore, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
     }
 
     // Before the last step the state has certainly not changed, whatever the outcome of the step.

@@ -37,6 +37,10 @@ internal static class RestoreFaults
         private readonly ReadOnlyMemory<byte> _state =
             strike.Draw.PerMille(RestoreKey.IsTruncated, 125) ? saved.Content[..^1] : saved.Content;
 
+        // One in three states counts as coming from another cluster, with a longer log.
+        private readonly LogIndex _savedIndex =
+            saved.Last.Index + (strike.Draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
+
         private LogIndex _name;
         private ulong _steps;
 
@@ -51,7 +55,7 @@ internal static class RestoreFaults
             if (part == _parts)
             {
                 Ask(new(RestoreVerb.Verify, _name, (ulong)_parts), default, _ =>
-                    Ask(new(RestoreVerb.Commit, _name, (ulong)_parts), default, _ => { }));
+                    Ask(new(RestoreVerb.Commit, _name, (ulong)_parts) { SavedIndex = _savedIndex }, default, _ => { }));
                 return;
             }
 
@@ -87,5 +91,6 @@ internal static class RestoreFaults
         public const ushort LastStep = 8;
         public const ushort IsTruncated = 9;
         public const ushort Asked = 13;
+        public const ushort IsForeign = 14;
     }
 }

@@ -99,6 +99,10 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
                 {
                     world.Observe(server, entry, result.Result);
                 }
+                else if (entry.Restore is { Verb: RestoreVerb.Commit })
+                {
+                    world.Order.Restored(entry);
+                }
             }
         }
 

@@ -162,7 +162,7 @@ public sealed partial class SimWorld
         _registry, new OneVote(IsCopy), _history, _elections, new LogMatching(), new LeaderCompleteness(_history),
         new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
         new StateMachineSafety(_history),
-        new ExactlyOnce(), new Checkers.Durability(_history), _linearizability, _settings,
+        new ExactlyOnce(), Order, new Checkers.Durability(_history), _linearizability, _settings,
         _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),
         new QuorumKept(_contacts, _registry), new ToleranceKept(_settings, _contacts),
         new VotersReplaced(_settings, _contacts, _registry),
@@ -311,7 +311,16 @@ public sealed partial class SimWorld
                 world.Tell(server, $"answers request {requestId}: {reply}");
             }
 
-            ReplyObservation observation = new(server.Number, request.Request, reply) { AskedAt = request.AskedAt };
+            // Checkers compare replies with the log.
+            ServerReply inLog = (request.Request, reply) switch
+            {
+                (ProposeRequest, CommandReply done) when world.Order.InLog(done.Index) is var index && index != done.Index =>
+                    done with { Index = index },
+                (_, QueryReply read) when world.Order.InLog(read.Index) is var index && index != read.Index =>
+                    read with { Index = index },
+                _ => reply,
+            };
+            ReplyObservation observation = new(server.Number, request.Request, inLog) { AskedAt = request.AskedAt };
             foreach (Listeners.Handler<ReplyObservation> check in world.ListenersTo(server).Replied)
             {
                 check(observation);

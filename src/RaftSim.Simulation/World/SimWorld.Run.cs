@@ -82,6 +82,7 @@ public sealed partial class SimWorld
             {
                 _liveness = new Liveness(this);
                 _liveness.Check();
+                Wakes.Require(this);
             }
 
             RequireLogs();

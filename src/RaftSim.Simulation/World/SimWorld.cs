@@ -81,6 +81,8 @@ public sealed partial class SimWorld
         _states = new StateWatch(servers, () => Now, _contacts.Look);
         _registry = new ServerRegistry(WhatIs);
         _times = new TimeKeeper(this);
+        Order = new CommandOrder(
+            () => Now, () => Array.TrueForAll(_servers, one => one.Options.ClockDriftPpmMax >= Options.DriftPpmMax));
 
         // The world itself reads what these three record.
         _checkers = Options.IsChecked ? AllCheckers(shown) : [_history, _elections, _times];
@@ -196,6 +198,9 @@ public sealed partial class SimWorld
     internal Timeline Timeline { get; }
 
     internal ReadOnlySpan<SimServer> Servers => _servers;
+
+    /// <summary>Knows the times and indexes that state machines see.</summary>
+    internal CommandOrder Order { get; }
 
     /// <summary>All checkers that watch every step.</summary>
     internal IReadOnlyList<IChecker> Checkers => _checkers;

@@ -3,6 +3,7 @@ using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using static RaftSim.Simulation.Tests.Checkers.Forge;
+using Durability = RaftSim.Simulation.Checkers.Durability;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 

@@ -16,6 +16,7 @@ public sealed class EveryCheckerTests
         ["all-follow"] = typeof(LivenessUnderFaultsTests),
         ["autopilot-safety"] = typeof(AutopilotCheckerTests),
         ["callers-answered"] = typeof(CallersAnsweredTests),
+        ["command-order"] = typeof(ClusterTimeTests),
         ["committed-never-changes"] = typeof(RaftCheckerTests),
         ["committed-on-quorum"] = typeof(RaftCheckerTests),
         ["commits-owed"] = typeof(OwedStepsTests),
@@ -61,6 +62,7 @@ public sealed class EveryCheckerTests
         ["voters-replaced"] = typeof(PolicyActsTests),
         ["votes-given"] = typeof(VotesGivenTests),
         ["votes-owed"] = typeof(OwedStepsTests),
+        ["wakes"] = typeof(ClusterTimeTests),
         ["workload"] = typeof(OwnMachineTests),
     };
 

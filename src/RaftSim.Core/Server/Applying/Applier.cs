@@ -20,12 +20,13 @@ internal sealed class Applier
     private readonly IApplyStage _apply;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
-    private readonly Queue<(LogIndex Index, CommandId Command)> _resultsWanted = new();
+    private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _resultsWanted = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
     private bool _isApplying;
     private LogIndex _lastHandedOver;
     private LogIndex _applied;
     private SnapshotHandle? _adopting;
+    private (LogIndex Index, TimeSpan? At) _wake;
 
     public Applier(ThisServer self, Reporter events, Callers callers, LostWrites lostWrites, IApplyStage apply)
     {
@@ -44,6 +45,15 @@ internal sealed class Applier
 
     /// <summary>The last committed entry that was handled. The state machine may not have applied it yet.</summary>
     public LogIndex Submitted { get; private set; }
+
+    /// <summary><see cref="Submitted"/> as the state machine and its callers count.</summary>
+    public LogIndex SubmittedForCallers => Submitted + State.IndexShift;
+
+    /// <summary>The last entry that the state machine has applied, or that was not for it.</summary>
+    public LogIndex Applied => _applied;
+
+    /// <summary>The <see cref="IStateMachine.WakeAt"/> that the apply stage has last reported.</summary>
+    public TimeSpan? WakeAt => _wake.At;
 
     /// <summary>The bytes of the entries since the last snapshot was begun or installed.</summary>
     public long BytesSinceSnapshot { get; private set; }
@@ -79,8 +89,13 @@ internal sealed class Applier
     public void HandleApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
     {
         Restores.NoteApplied(through, results);
+        if (results.Count > 0)
+        {
+            NoteWakeAt(results[^1].Index, results[^1].WakeAt);
+        }
+
         int next = 0;
-        while (_resultsWanted.TryPeek(out (LogIndex Index, CommandId Command) wanted) && wanted.Index <= through)
+        while (_resultsWanted.TryPeek(out (LogIndex Index, CommandId Command, ulong Shift) wanted) && wanted.Index <= through)
         {
             _resultsWanted.Dequeue();
             while (next < results.Count && results[next].Index < wanted.Index)
@@ -93,7 +108,7 @@ internal sealed class Applier
                 : throw new InvariantException($"the apply stage has no result for index {wanted.Index}");
             if (_callers.Pending.Find(wanted.Command) is { } pending)
             {
-                _callers.Complete(pending, CommandReplies.Of(pending.Request, result));
+                _callers.Complete(pending, CommandReplies.Of(pending.Request, result, wanted.Shift));
             }
         }
 
@@ -106,6 +121,9 @@ internal sealed class Applier
     /// <summary>Returns the cluster's own part of a snapshot that ends at <see cref="Submitted"/>.</summary>
     public byte[] CapturePrefix(SnapshotHandle handle) =>
         _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration);
+
+    /// <summary>Notes when the state machine wanted to be woken after an index, unless a later wish is known.</summary>
+    public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
 
     public void NoteSnapshotBegun() => BytesSinceSnapshot = 0;
 
@@ -226,7 +244,7 @@ internal sealed class Applier
         _forStateMachine.Add(entry);
         if (pending is not null)
         {
-            _resultsWanted.Enqueue((entry.Index, entry.Command));
+            _resultsWanted.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.IndexShift : 0));
         }
 
         if (_forStateMachine.Count >= SubmittedMax)

@@ -14,8 +14,11 @@ public abstract record ClusterCommand
     /// </summary>
     public const int Level = 1;
 
-    /// <summary>The level of this version, from which on a session forgets no command that it has not applied.</summary>
+    /// <summary>The level from which on a session forgets no command that it has not applied.</summary>
     internal const int SessionGapsLevel = 2;
+
+    /// <summary>The level of this version, from which on commands carry the time for the state machine.</summary>
+    internal const int ClockLevel = 3;
 
     private protected ClusterCommand() { }
 
@@ -24,7 +27,13 @@ public abstract record ClusterCommand
 
     /// <summary>The leader's wall clock when the command was proposed.</summary>
     public required WallTime Time { get; init; }
+
+    /// <summary>The leader's <see cref="ClusterState.Clock"/>; zero if that has not started, or the command needs none.</summary>
+    internal Duration Clock { get; init; }
 }
+
+/// <summary>Passes the time to a state machine that waits for it, when no other command does.</summary>
+internal sealed record TickCommand : ClusterCommand;
 
 /// <summary>A command of the user's state machine.</summary>
 /// <param name="Payload">The command.</param>

@@ -9,6 +9,9 @@ namespace RaftSim.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterState
 {
+    // Stored values are limited to this, about 146 years, so that nothing overflows when time and indexes go on.
+    private const ulong StoredMax = 1UL << 62;
+
     /// <summary>The autopilot settings; <see langword="null"/> before a leader has written the first ones.</summary>
     public AutopilotConfig? Autopilot { get; private set; }
 
@@ -23,6 +26,15 @@ public sealed class ClusterState
     /// never decreases.
     /// </summary>
     public Duration ClusterTime { get; private set; }
+
+    /// <summary>
+    /// The time that the state machine sees as <see cref="AppliedEntry.ClusterTime"/>. It is kept apart from the time of the
+    /// sessions, which must pass alike on servers of older versions, and must not jump in a restore.
+    /// </summary>
+    internal Duration Clock { get; private set; }
+
+    /// <summary>What is added to the log's indexes for the state machine and its callers. Only a restore raises it.</summary>
+    internal ulong IndexShift { get; private set; }
 
     /// <summary>The named values of the cluster.</summary>
     internal RecordTable Records { get; } = new();
@@ -67,6 +79,20 @@ public sealed class ClusterState
         return true;
     }
 
+    /// <summary>Returns a stored value of <see cref="Clock"/>.</summary>
+    internal static Duration ClockOf(ulong nanos) => new((long)Math.Min(nanos, StoredMax));
+
+    /// <summary>Advances <see cref="Clock"/>, if the time is later.</summary>
+    internal void Advance(Duration clock) => Clock = clock > Clock ? clock : Clock;
+
+    /// <summary>Lets time and indexes continue above those of a saved state that is committed at an index.</summary>
+    internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
+    {
+        Advance(saved.Clock);
+        ulong above = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.IndexShift + 1, StoredMax);
+        IndexShift = Math.Max(IndexShift, above - Math.Min(above, index.Value));
+    }
+
     /// <summary>Replaces the state with that of a snapshot.</summary>
     internal void Restore(SnapshotManifest manifest)
     {
@@ -74,6 +100,8 @@ public sealed class ClusterState
         CreateIndex = manifest.CreateIndex;
         ModifyIndex = manifest.ModifyIndex;
         ClusterTime = manifest.ClusterTime;
+        Clock = manifest.Clock;
+        IndexShift = manifest.IndexShift;
         Records.Restore(manifest.Records, manifest.RecordsIndex);
     }
 

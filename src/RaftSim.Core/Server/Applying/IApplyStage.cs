@@ -1,9 +1,14 @@
 namespace RaftSim.Server;
 
 /// <summary>One committed command for the user's state machine or its client sessions.</summary>
-/// <param name="Index">The index of its entry.</param>
+/// <param name="Index">
+/// The index of the command. What a state machine sees here only grows, even after a restore into a new cluster, so it can
+/// serve as a fencing number. It is above the index in Raft's log after such a restore.
+/// </param>
 /// <param name="Term">The term of its entry.</param>
-/// <param name="Time">The leader's wall clock when the command was proposed.</param>
+/// <param name="Time">
+/// The leader's wall clock when the command was proposed. It can jump both ways; measure leases by <see cref="ClusterTime"/>.
+/// </param>
 /// <param name="Command">Identifies the request that the command comes from.</param>
 /// <param name="Payload">The command; empty if the entry only opens, keeps or closes a session.</param>
 /// <param name="Session">What the command does with a client session; <see langword="null"/> outside of sessions.</param>
@@ -18,6 +23,18 @@ public readonly record struct AppliedEntry(
     /// <summary>The step of a restore; <see langword="null"/> for all other commands.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public RestoreStep? Restore { get; init; }
+
+    /// <summary>
+    /// The cluster's time, for leases. It is the same on all servers, never goes back, and never runs faster than real time. It
+    /// stands still while there is no leader.
+    /// </summary>
+    public TimeSpan ClusterTime { get; init; }
+
+    /// <inheritdoc cref="ClusterState.IndexShift"/>
+    internal ulong IndexShift { get; init; }
+
+    /// <summary>Whether the entry only passes the time.</summary>
+    internal bool IsTick { get; init; }
 }
 
 /// <summary>
@@ -125,4 +142,7 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
 {
     /// <summary>For CaptureCopy: the <see cref="IStateMachine.SnapshotName"/>.</summary>
     public string Name { get; init; } = "";
+
+    /// <summary>For CommitRestore: the <see cref="IStateMachine.WakeAt"/> of the restored state.</summary>
+    internal TimeSpan? WakeAt { get; init; }
 }

@@ -17,6 +17,19 @@ public interface IStateMachine
     void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 
     /// <summary>
+    /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as the end
+    /// of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
+    /// </summary>
+    TimeSpan? WakeAt => null;
+
+    /// <summary>
+    /// Called when the cluster's time has reached <see cref="WakeAt"/>: on every server at the same index, and before any command
+    /// of that time or later. It may change the state as <see cref="Apply"/> does, and must move <see cref="WakeAt"/> on.
+    /// </summary>
+    /// <param name="entry">The index and the time, without a payload. The next command may have the same index.</param>
+    void Wake(in AppliedEntry entry) { }
+
+    /// <summary>
     /// Answers a query without changing anything, on the thread that applies commands. If it throws, the caller
     /// receives the message, and nothing else happens. Default: no queries are answered.
     /// </summary>

@@ -58,14 +58,18 @@ public sealed class ReplicatedState
     /// </param>
     public CommandEffect Apply(ClusterCommand command, LogIndex index, Term term, out AppliedEntry entry)
     {
+        Cluster.Advance(command?.Clock ?? Duration.Zero);
         switch (command)
         {
             case UserCommand user:
-                entry = new AppliedEntry(index, term, user.Time, user.Id, user.Payload);
+                entry = EntryOf(user, index, term, user.Payload);
+                return CommandEffect.ForStateMachine;
+            case TickCommand tick:
+                entry = EntryOf(tick, index, term, default) with { IsTick = true };
                 return CommandEffect.ForStateMachine;
             case SessionCommand session:
                 SessionUse use = Cluster.Apply(session);
-                entry = new AppliedEntry(index, term, session.Time, session.Id, session.Payload, use);
+                entry = EntryOf(session, index, term, session.Payload) with { Session = use };
                 return CommandEffect.ForStateMachine;
             case InitializeAutopilotCommand initialize:
                 entry = default;
@@ -139,10 +143,16 @@ public sealed class ReplicatedState
         if (command.Step.Verb == RestoreVerb.Commit)
         {
             Cluster.Adopt(Restoring.Manifest!, index);
+
+            // A command without the time may be applied by a server of an older version, which would not follow.
+            if (command.Clock > Duration.Zero)
+            {
+                Cluster.ContinueAfter(Restoring.Manifest!, command.Step.SavedIndex, index);
+            }
         }
 
         Restoring = command.Step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon ? null : Restoring;
-        entry = new AppliedEntry(index, term, command.Time, command.Id, payload) { Restore = command.Step };
+        entry = EntryOf(command, index, term, payload) with { Restore = command.Step };
         return CommandEffect.ForStateMachine;
     }
 
@@ -160,7 +170,16 @@ public sealed class ReplicatedState
         {
             Records = [.. Cluster.Records.All],
             RecordsIndex = Cluster.Records.Index,
+            Clock = Cluster.Clock,
+            IndexShift = Cluster.IndexShift,
         }));
+
+    private AppliedEntry EntryOf(ClusterCommand command, LogIndex index, Term term, ReadOnlyMemory<byte> payload) =>
+        new(index, term, command.Time, command.Id, payload)
+        {
+            ClusterTime = new TimeSpan(Cluster.Clock.Nanos / TimeSpan.NanosecondsPerTick),
+            IndexShift = Cluster.IndexShift,
+        };
 
     private static CommandEffect EffectOf(bool isWritten) =>
         isWritten ? CommandEffect.SettingsWritten : CommandEffect.SettingsKept;

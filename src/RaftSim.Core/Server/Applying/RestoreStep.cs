@@ -25,4 +25,11 @@ public enum RestoreVerb : byte
 /// <param name="Number">
 /// For a write: the number of the part, from 0. To verify and to commit: the number of all parts.
 /// </param>
-public sealed record RestoreStep(RestoreVerb Verb, LogIndex Restore = default, ulong Number = 0);
+public sealed record RestoreStep(RestoreVerb Verb, LogIndex Restore = default, ulong Number = 0)
+{
+    /// <summary>
+    /// To commit: the last index of the saved state, as <see cref="SavedPartReply.Last"/> gave it. The indexes of commands
+    /// continue above it, even in a new cluster.
+    /// </summary>
+    public LogIndex SavedIndex { get; init; }
+}

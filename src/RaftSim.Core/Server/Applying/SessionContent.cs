@@ -54,7 +54,8 @@ internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) :
 /// </summary>
 /// <param name="table">The table to restore; <see langword="null"/> if the sessions are only read.</param>
 /// <param name="inner">Receives the state machine's part.</param>
-internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : ISnapshotSink
+/// <param name="committed">Called when the state has been replaced.</param>
+internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Action? committed = null) : ISnapshotSink
 {
     private readonly List<Session> _sessions = [];
     private SnapshotPrefix _part = NewPart();
@@ -90,6 +91,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner) : IS
         Verify();
         inner.Commit();
         table?.Restore(_sessions);
+        committed?.Invoke();
     }
 
     public void Dispose() => inner.Dispose();

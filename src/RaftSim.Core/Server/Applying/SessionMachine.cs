@@ -17,6 +17,7 @@ public sealed class SessionMachine(IStateMachine machine)
     // An operator's restore through the log, and why this state machine cannot accept it.
     private ISnapshotSink? _restoring;
     private string? _restoreProblem;
+    private (bool IsKnown, TimeSpan? Time) _wakeAt;
 
     /// <summary>The user's state machine.</summary>
     public IStateMachine Inner { get; } = machine;
@@ -24,12 +25,18 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
 
+    /// <summary>When the state machine wants to be woken. It is asked once after each change, because that may be costly.</summary>
+    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, Inner.WakeAt)).Time;
+
     /// <summary>Whether an entry with this result was passed to the user's state machine.</summary>
     public static bool IsForMachine(in AppliedEntry entry, in ApplyResult result) =>
-        result.Outcome == ApplyOutcome.Applied && entry.Restore is null && entry.Session is null or { Verb: SessionVerb.Propose };
+        result.Outcome == ApplyOutcome.Applied && entry is { Restore: null, IsTick: false }
+        && entry.Session is null or { Verb: SessionVerb.Propose };
 
     /// <summary>Applies one committed entry, and returns its result.</summary>
-    public ApplyResult Apply(in AppliedEntry entry)
+    public ApplyResult Apply(in AppliedEntry entry) => Carry(entry) with { WakeAt = WakeAt };
+
+    private ApplyResult Carry(in AppliedEntry entry)
     {
         if (entry.Restore is not null)
         {
@@ -41,16 +48,32 @@ public sealed class SessionMachine(IStateMachine machine)
             return known;
         }
 
+        AppliedEntry shown = entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false };
+        if (WakeAt <= entry.ClusterTime)
+        {
+            Inner.Wake(shown with { Payload = default, Session = null });
+            NoteChange();
+        }
+
+        if (entry.IsTick)
+        {
+            return new ApplyResult(entry.Index, default);
+        }
+
         _result.ResetWrittenCount();
-        Inner.Apply(entry, _result);
+        Inner.Apply(shown, _result);
+        NoteChange();
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.Remember(entry.Index, entry.Session.Target, result, entry.Session.ForgetsGaps);
+            _sessions.Remember(shown.Index, entry.Session.Target, result, entry.Session.ForgetsGaps);
         }
 
         return new ApplyResult(entry.Index, result);
     }
+
+    /// <summary>Notes that the state may have changed.</summary>
+    private void NoteChange() => _wakeAt = default;
 
     /// <summary>
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
@@ -80,7 +103,7 @@ public sealed class SessionMachine(IStateMachine machine)
         return taken;
     }
 
-    private SessionSink BeginRestore(SessionTable? sessions) => new(sessions, Inner.BeginRestore());
+    private SessionSink BeginRestore(SessionTable? sessions) => new(sessions, Inner.BeginRestore(), NoteChange);
 
     // Client sessions stay as they are. They refer to entries of the current log, so a repeated command is still not
     // applied twice.

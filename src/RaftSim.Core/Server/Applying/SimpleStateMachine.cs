@@ -35,6 +35,12 @@ public abstract class SimpleStateMachine : IStateMachine
     public abstract void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 
     /// <inheritdoc/>
+    public virtual TimeSpan? WakeAt => null;
+
+    /// <inheritdoc/>
+    public virtual void Wake(in AppliedEntry entry) { }
+
+    /// <inheritdoc/>
     public virtual void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
         throw new NotSupportedException($"{GetType().Name} does not support queries");
 

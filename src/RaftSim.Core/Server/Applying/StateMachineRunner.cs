@@ -154,7 +154,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                     sink.Commit();
                 }
 
-                break;
+                return new SnapshotOpResult(op.Kind) { WakeAt = machine.WakeAt };
             default:
                 throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a snapshot step");
         }

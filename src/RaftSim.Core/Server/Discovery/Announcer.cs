@@ -42,6 +42,6 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         AddedAt = own.AddedAt,
         ConfiguredAddress = members.Places.AddressLeft(own),
         Intent = wish.Intent,
-        CommandLevel = ClusterCommand.SessionGapsLevel,
+        CommandLevel = ClusterCommand.ClockLevel,
     };
 }

@@ -12,6 +12,8 @@ internal sealed class Leadership
     private readonly ConfigurationChanges _configuration;
     private readonly Admission _admission;
     private readonly AutopilotRunner _runner;
+    private readonly LeaderClock _clock;
+    private readonly Ticks _ticks;
     private bool _isReady;
     private bool _isInitializing;
 
@@ -29,7 +31,9 @@ internal sealed class Leadership
         _admission = new Admission(self, events, members, outbox, _state, compatibility, discovery, _configuration, Removals);
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
         Transfers = new Transfers(self, members, callers);
-        Proposer = new Proposer(self, callers, _state, compatibility);
+        _clock = new LeaderClock(self, _state, compatibility);
+        Proposer = new Proposer(self, callers, _state, compatibility, _clock);
+        _ticks = new Ticks(self, identities, applier, _clock, Proposer);
         RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
     }
 
@@ -46,7 +50,8 @@ internal sealed class Leadership
     /// <summary>The term that this server led at the last call of <see cref="TryChangeTerm"/>, if any.</summary>
     public Term? Term { get; private set; }
 
-    public MonoTime NextDeadline => MonoTime.Min(_runner.NextDeadline, RestoreSteps.NextDeadline);
+    public MonoTime NextDeadline =>
+        MonoTime.Min(_runner.NextDeadline, MonoTime.Min(RestoreSteps.NextDeadline, _ticks.NextDeadline));
 
     /// <summary>Returns whether this server has begun or ceased to lead, or leads another term, and follows that.</summary>
     public bool TryChangeTerm(MonoTime now)
@@ -59,6 +64,7 @@ internal sealed class Leadership
 
         _runner.Stop();
         RestoreSteps.Stop();
+        _ticks.Stop();
         (Term, _isReady, _isInitializing) = (leads, false, false);
         if (leads is not null)
         {
@@ -81,6 +87,7 @@ internal sealed class Leadership
 
         // Only now is the time that others have led known completely. From here on, this server adds its own.
         Proposer.ClusterTimeAt(now);
+        _clock.Read(now);
         return true;
     }
 
@@ -99,6 +106,7 @@ internal sealed class Leadership
         }
 
         acted |= RestoreSteps.AbandonIfIdle(now);
+        acted |= _isReady && _ticks.ProposeIfDue(now);
         acted |= _isReady && CorrectAddresses(now);
         return _runner.Run(now) || acted;
     }
@@ -119,7 +127,7 @@ internal sealed class Leadership
             Id = _identities.NextCommand(_self.Id),
             Time = _self.WallTimeAt(now),
         };
-        return Proposer.TryProposeOwn(first, now);
+        return Proposer.ProposeOwn(first, now) is not null;
     }
 
     // Corrects the configuration for all moved servers at once. If only the first one were corrected, the others would

@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// Appends commands to the leader's log. Those of client sessions carry the cluster time (dissertation §6.3). The sessions
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
-internal sealed class Proposer(ThisServer self, Callers callers, ClusterState state, Compatibility compatibility)
+internal sealed class Proposer(
+    ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock)
 {
     // The latest cluster time, when it was determined, and the term that this server leads and for which it is valid.
     private Duration _clusterTime;
@@ -18,6 +19,7 @@ internal sealed class Proposer(ThisServer self, Callers callers, ClusterState st
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every command of a caller enters the log here, whatever was checked before.
+        command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {
             callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
@@ -59,9 +61,11 @@ internal sealed class Proposer(ThisServer self, Callers callers, ClusterState st
         };
     }
 
-    /// <summary>Proposes a command of this server itself. Returns whether it was accepted.</summary>
-    public bool TryProposeOwn(ClusterCommand command, MonoTime now) =>
-        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command))], now).IsAccepted;
+    /// <summary>Proposes a command of this server itself. Returns its index; null if it was not accepted.</summary>
+    public LogIndex? ProposeOwn(ClusterCommand command, MonoTime now) =>
+        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command))], now) is { IsAccepted: true } outcome
+            ? outcome.First
+            : null;
 
     /// <summary>
     /// Returns the cluster time, which continues from the committed one by this leader's clock. Until this leader is ready,

@@ -72,7 +72,7 @@ internal sealed class RestoreSteps(
             Id = identities.NextCommand(self.Id),
             Time = self.WallTimeAt(now),
         };
-        return proposer.TryProposeOwn(abandon, now);
+        return proposer.ProposeOwn(abandon, now) is not null;
     }
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>

@@ -160,7 +160,7 @@ public sealed class LogContents
         }
 
         if (_state.Apply(command, entry.Index, entry.Term, out AppliedEntry applied) == CommandEffect.ForStateMachine
-            && applied.Restore is null && applied.Session is null or { Verb: SessionVerb.Propose })
+            && applied is { Restore: null, IsTick: false } && applied.Session is null or { Verb: SessionVerb.Propose })
         {
             UserCommands++;
         }

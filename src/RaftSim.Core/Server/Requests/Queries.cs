@@ -24,7 +24,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
         ulong number = identities.NextNumber();
         callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         _queries.Add(number, pending);
-        pending.Index = applier.Submitted;
+        pending.Index = applier.SubmittedForCallers;
         apply.Query(number, question);
     }
 

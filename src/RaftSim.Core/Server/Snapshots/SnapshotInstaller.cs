@@ -92,6 +92,7 @@ internal sealed class SnapshotInstaller(
         }
         else if (result.Kind == SnapshotOpKind.CommitRestore)
         {
+            applier.NoteWakeAt(_committingThrough, result.WakeAt);
             FinishCommit(now);
         }
         else if (_restore is { IsAtEnd: true })

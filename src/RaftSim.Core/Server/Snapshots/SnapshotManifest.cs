@@ -23,4 +23,10 @@ public sealed record SnapshotManifest(
 
     /// <summary>The index of the entry that last changed any record; 0 for none.</summary>
     public LogIndex RecordsIndex { get; init; }
+
+    /// <inheritdoc cref="ClusterState.Clock"/>
+    internal Duration Clock { get; init; }
+
+    /// <inheritdoc cref="ClusterState.IndexShift"/>
+    internal ulong IndexShift { get; init; }
 }

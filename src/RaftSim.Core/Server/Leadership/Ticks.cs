@@ -1,0 +1,44 @@
+namespace RaftSim.Server;
+
+/// <summary>Proposes the time as an entry of its own, while a state machine waits for it and no command carries it.</summary>
+internal sealed class Ticks(ThisServer self, Identities identities, Applier applier, LeaderClock clock, Proposer proposer)
+{
+    // A new leader continues from the last time in the log. This limits what a change of leader adds to a long lease.
+    private static readonly Duration _gapMax = Duration.Seconds(5);
+
+    // Leases that end close together share an entry, and a state machine that is always due cannot flood the log.
+    private static readonly Duration _gapMin = Duration.Milliseconds(50);
+
+    private LogIndex _proposed;
+    private MonoTime _earliest;
+
+    /// <summary>When the next tick is due.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Proposes a tick if one is due, on a leader that is ready. Returns whether it did.</summary>
+    public bool ProposeIfDue(MonoTime now)
+    {
+        NextDeadline = MonoTime.Never;
+        if (applier.WakeAt is not { } wakeAt || applier.Applied < _proposed || clock.Read(now) is not { Nanos: > 0 } time)
+        {
+            return false;
+        }
+
+        long latest = (applier.State.Clock + _gapMax).Nanos;
+        long due = Math.Clamp(wakeAt.Ticks, 0, latest / TimeSpan.NanosecondsPerTick) * TimeSpan.NanosecondsPerTick;
+        MonoTime at = MonoTime.Max(_earliest, due <= time.Nanos ? now : clock.After(new Duration(due) - time, now));
+        if (now < at)
+        {
+            NextDeadline = at;
+            return false;
+        }
+
+        NextDeadline = _earliest = now + _gapMin;
+        TickCommand tick = new() { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now), Clock = time };
+        _proposed = proposer.ProposeOwn(tick, now) ?? LogIndex.Zero;
+        return _proposed > LogIndex.Zero;
+    }
+
+    /// <summary>Stops, because the term has ended.</summary>
+    public void Stop() => (NextDeadline, _proposed) = (MonoTime.Never, LogIndex.Zero);
+}

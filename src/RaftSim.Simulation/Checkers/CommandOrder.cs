@@ -1,0 +1,101 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks what a state machine relies on for leases and fencing. Every server gives a command the same time and index. The
+/// time never goes back and never runs faster than real time. After a restore, indexes are above those of the saved state.
+/// </summary>
+/// <param name="now">The real time.</param>
+/// <param name="areClocksInBounds">Whether clocks drift no more than the servers assume.</param>
+internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBounds) : IChecker
+{
+    // The resolution of a TimeSpan, and the first stamp.
+    private static readonly Duration _rounding = Duration.Microseconds(2);
+
+    private readonly PagedList<(TimeSpan Time, ulong Shift)> _commands = new();
+    private readonly List<(LogIndex From, ulong Shift)> _shifts = [(LogIndex.Zero, 0)];
+    private (LogIndex Index, TimeSpan Time) _last;
+
+    // The least that the cluster's time was ahead of the real time when a command was requested. It can only fall behind.
+    private (Duration Ahead, LogIndex Index)? _bound;
+
+    /// <inheritdoc/>
+    public string Name => "command-order";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>Returns the index in the log for one that a caller sees.</summary>
+    public LogIndex InLog(LogIndex shown)
+    {
+        int at = _shifts.Count - 1;
+        while (_shifts[at].From + _shifts[at].Shift > shown)
+        {
+            at--;
+        }
+
+        return new(shown.Value - _shifts[at].Shift);
+    }
+
+    /// <summary>Handles the last step of a restore, when a server applies it.</summary>
+    public void Restored(in AppliedEntry commit)
+    {
+        if (commit.IndexShift > _shifts[^1].Shift)
+        {
+            _shifts.Add((commit.Index, commit.IndexShift));
+        }
+
+        LogIndex shown = commit.Index + commit.IndexShift;
+        if (commit.ClusterTime > TimeSpan.Zero && shown <= commit.Restore!.SavedIndex)
+        {
+            throw new ViolationException(Name, $"indexes continue at {shown} after the restore of a state that had "
+                + $"reached {commit.Restore.SavedIndex}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Applied(in AppliedObservation observation)
+    {
+        AppliedEntry entry = observation.Entry;
+        int place = checked((int)entry.Index.Value - 1);
+        if (entry.Index <= _last.Index)
+        {
+            Require(_commands[place] == (entry.ClusterTime, entry.IndexShift), observation, "another server saw it differently");
+            return;
+        }
+
+        Require(entry.ClusterTime >= _last.Time, observation, "the time has gone back");
+        Require(entry.IndexShift == _shifts[^1].Shift, observation, "its index does not follow from the last restore");
+        if (_bound is var (ahead, index) && TimeOf(entry.ClusterTime) - now() > ahead + _rounding && areClocksInBounds())
+        {
+            Require(false, observation, $"more time has passed for the cluster than in reality since index {index}");
+        }
+
+        HasJudged |= _bound is not null;
+        _commands.Put(place, (entry.ClusterTime, entry.IndexShift));
+        _last = (entry.Index, entry.ClusterTime);
+    }
+
+    /// <inheritdoc/>
+    public void Replied(in ReplyObservation observation)
+    {
+        // In a session, the command may come from an earlier request.
+        if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
+        {
+            Duration ahead = TimeOf(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
+            _bound = _bound?.Ahead <= ahead ? _bound : (ahead, reply.Index);
+        }
+    }
+
+    private static Duration TimeOf(TimeSpan time) => new(time.Ticks * TimeSpan.NanosecondsPerTick);
+
+    private void Require(bool isSo, in AppliedObservation seen, string otherwise)
+    {
+        if (!isSo)
+        {
+            throw new ViolationException(Name, $"server {seen.Server} applied index {seen.Entry.Index} as "
+                + $"{seen.Entry.Index + seen.Entry.IndexShift} at the time {TimeOf(seen.Entry.ClusterTime)}, but {otherwise}");
+        }
+    }
+}

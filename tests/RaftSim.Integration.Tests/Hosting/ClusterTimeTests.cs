@@ -1,0 +1,81 @@
+using System.Threading.Channels;
+using RaftSim.Conformance;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using Alarm = RaftSim.Conformance.AlarmMachine.Alarm;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests the time and the indexes that a state machine sees on real servers.</summary>
+public sealed class ClusterTimeTests
+{
+    // Goal: every server is woken at the same index without a caller, and not before the time has passed.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Every_server_is_woken_alike(string engine)
+    {
+        Channel<Alarm> rings = Channel.CreateUnbounded<Alarm>();
+        await using LocalCluster cluster = await StartAsync(engine, 3, null, ring => rings.Writer.TryWrite(ring));
+        Alarm set = await SetAsync(cluster, 200);
+        Alarm[] rung = await rings.Reader.ReadAllAsync().Take(3).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        Alarm ring = Assert.Single(rung.Distinct());
+        Assert.True(ring.Time >= set.Due && ring.Index > set.Index, $"{set}, then {ring}");
+    }
+
+    // Goal: after a restore into a new cluster, and after its restart, indexes and time continue above the saved ones. A
+    // caller gets the index that the state machine saw.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Indexes_and_time_continue_in_a_new_cluster(string engine)
+    {
+        using MemoryStream archive = new();
+        Alarm last = new(0, 0, 0, 0);
+        await using (LocalCluster old = await StartAsync(engine, 1, null))
+        {
+            for (int i = 0; i < 50; i++)
+            {
+                last = await SetAsync(old, 3_600_000);
+            }
+
+            Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
+        }
+
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await StartAsync(engine, 1, folder.Path);
+        using MemoryStream state = new();
+        archive.Position = 0;
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+        Assert.Null(await OperatorSnapshot.RestoreAsync(cluster.Servers[0], meta, state, default));
+        for (int round = 0; round < 2; round++)
+        {
+            Alarm next = await SetAsync(cluster, 3_600_000);
+            Assert.True(next.Index > last.Index && next.Time >= last.Time, $"{last}, then {next}");
+            last = next;
+            await cluster.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
+            await cluster.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+        }
+    }
+
+    private static async Task<Alarm> SetAsync(LocalCluster cluster, long milliseconds)
+    {
+        CommandReply reply = await Quick.UntilAsync(cluster, async () =>
+            await cluster.Servers[^1].RequestAsync(new ProposeRequest(AlarmMachine.Set(milliseconds))) as CommandReply);
+        Alarm alarm = AlarmMachine.Read(reply.Result);
+        Assert.Equal((long)reply.Index.Value, alarm.Index);
+        return alarm;
+    }
+
+    private static async Task<LocalCluster> StartAsync(string engine, int servers, string? folder, Action<Alarm>? rang = null)
+    {
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            Servers = servers,
+            DataFolder = folder,
+            StateMachine = _ => new AlarmMachine(rang),
+            Configure = options => options.Engine = Engines.Of(engine),
+        });
+        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        return cluster;
+    }
+}
