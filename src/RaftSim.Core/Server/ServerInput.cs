@@ -72,6 +72,9 @@ public readonly record struct ApplyResult(
 {
     /// <summary>The <see cref="IStateMachine.WakeAt"/> after the entry.</summary>
     internal TimeSpan? WakeAt { get; init; }
+
+    /// <summary>What the state machine has published; <see langword="null"/> for nothing.</summary>
+    internal EventBatch? Events { get; init; }
 }
 
 /// <summary>The result of a query to the user's state machine.</summary>

@@ -38,6 +38,7 @@ public sealed class ServerNode
     private readonly Reads _reads;
     private readonly Queries _queries;
     private readonly RequestRouter _requests;
+    private readonly Waits _waits;
 
     /// <summary>
     /// Starts to read the data folder. If an option is out of range, it throws an <see cref="ArgumentException"/> that
@@ -107,6 +108,7 @@ public sealed class ServerNode
             _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
         _requests = new RequestRouter(
             _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table);
+        _waits = new Waits(_self, _events, _applier);
         _log.Open();
     }
 
@@ -149,13 +151,13 @@ public sealed class ServerNode
         {
             if (!_self.IsStarted)
             {
-                return _self.IsFailed ? MonoTime.Never : _requests.NextDeadline;
+                return _self.IsFailed ? MonoTime.Never : MonoTime.Min(_requests.NextDeadline, _waits.NextDeadline);
             }
 
             MonoTime next = MonoTime.Min(_self.Raft.NextDeadline, _requests.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
-            return MonoTime.Min(next, _shutdown.NextDeadline);
+            return MonoTime.Min(next, MonoTime.Min(_waits.NextDeadline, _shutdown.NextDeadline));
         }
     }
 
@@ -193,6 +195,7 @@ public sealed class ServerNode
             CarryOut(now);
         }
 
+        _waits.AnswerDue(now);
         if (_shutdown.Advance(now))
         {
             _log.MarkIfIdle();
@@ -233,6 +236,9 @@ public sealed class ServerNode
                 break;
             case ServerInputKind.Applied:
                 _applier.HandleApplied(new LogIndex(input.Number), (IReadOnlyList<ApplyResult>)input.Body!, now);
+                break;
+            case ServerInputKind.Requested when input.Body is WaitRequest wait:
+                _waits.Accept(input.Number, wait, now);
                 break;
             case ServerInputKind.Requested:
                 _requests.Accept(input.Number, (ServerRequest)input.Body!, now);

@@ -98,6 +98,17 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>
+    /// Like <see cref="ApplyAsync"/>, but also returns the <see cref="AppliedEntry.Index"/> at which the command was applied.
+    /// </summary>
+    /// <inheritdoc cref="ApplyAsync"/>
+    public async Task<CommandReply> ApplyWithIndexAsync(
+        ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+    {
+        RaftClient.CheckSize(new ProposeRequest(command));
+        return RaftClient.Expect<CommandReply>(await ProposeAsync(command, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>
     /// Has a command applied once, like <see cref="ApplyAsync"/>, without an exception for errors. The answer is a
     /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large or the
     /// caller's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> when the session is no longer open.

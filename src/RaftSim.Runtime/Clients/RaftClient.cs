@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftSim.Server;
 
 namespace RaftSim.Runtime;
@@ -50,6 +51,72 @@ public sealed class RaftClient(IOperator server)
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken = default) =>
         ResultOf(await AskAsync(new QueryRequest(query, Stale: true), cancellationToken).ConfigureAwait(false));
 
+    /// <summary>Like <see cref="ApplyAsync"/>, but also returns the command's <see cref="AppliedEntry.Index"/>.</summary>
+    /// <inheritdoc cref="ApplyAsync"/>
+    public async Task<CommandReply> ApplyWithIndexAsync(
+        ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => Expect<CommandReply>(
+        await AskAsync(new ProposeRequest(Kept(command, cancellationToken)), cancellationToken).ConfigureAwait(false));
+
+    /// <summary>
+    /// Like <see cref="QueryAsync"/>, but also returns the index of the state that answered. <see cref="WatchAsync"/> continues
+    /// from there without a gap.
+    /// </summary>
+    /// <param name="query">The query. It must not change before the answer arrives.</param>
+    /// <param name="stale">Whether to ask this server's own state, as <see cref="QueryStaleAsync"/> does.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">There is no answer, or <see cref="IStateMachine.Query"/> has thrown.</exception>
+    public async Task<QueryReply> QueryWithIndexAsync(
+        ReadOnlyMemory<byte> query, bool stale = false, CancellationToken cancellationToken = default) =>
+        Expect<QueryReply>(await AskAsync(new QueryRequest(query, stale), cancellationToken).ConfigureAwait(false));
+
+    /// <summary>
+    /// Waits until this server has applied an index, however long that takes. A stale query then sees at least that state.
+    /// </summary>
+    /// <param name="index">The index of a command, a query or an event, from any server.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">The server does not run, is busy, or is in another process.</exception>
+    public async Task WaitForIndexAsync(LogIndex index, CancellationToken cancellationToken = default)
+    {
+        WatchReply reply;
+        do
+        {
+            reply = await WaitAsync(new WaitForIndexRequest(index), cancellationToken).ConfigureAwait(false);
+        }
+        while (reply.Through < index);
+    }
+
+    /// <summary>
+    /// Returns the events that the state machine publishes after an index, in order and each one once, as this server applies
+    /// them. The sequence ends only with an exception.
+    /// </summary>
+    /// <param name="after">The index of the state or of the last events that the reader has, from any server.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <exception cref="RaftRequestException">
+    /// With <see cref="RaftRequestError.EventsLost"/>, the reader must read the state again. Otherwise the server does not run,
+    /// is busy, or is in another process.
+    /// </exception>
+    public async IAsyncEnumerable<EventBatch> WatchAsync(
+        LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        while (true)
+        {
+            WatchReply reply = await WaitAsync(new WatchRequest(after), cancellationToken).ConfigureAwait(false);
+            if (reply.IsLost)
+            {
+                throw new RaftRequestException(RaftRequestError.EventsLost, $"{_server.Name} does not have all events after "
+                    + $"index {after}, because they are too old or the state was replaced: read the state again");
+            }
+
+            foreach (EventBatch batch in reply.Batches)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return batch;
+            }
+
+            after = LogIndex.Max(after, reply.Through);
+        }
+    }
+
     /// <summary>Opens a client session, whose commands are applied once, even if they have to be sent again.</summary>
     /// <param name="options">Settings; <see langword="null"/> for the defaults.</param>
     /// <param name="cancellationToken">Abandons the attempt.</param>
@@ -80,6 +147,16 @@ public sealed class RaftClient(IOperator server)
         _ => throw new InvariantException($"{reply.GetType().Name} is not a reply to a command or a query"),
     };
 
+    /// <summary>Returns the reply, or throws the error.</summary>
+    /// <typeparam name="TReply">The type of the reply to the request.</typeparam>
+    internal static TReply Expect<TReply>(ServerReply reply)
+        where TReply : ServerReply => reply switch
+        {
+            TReply expected => expected,
+            ErrorReply error => throw RaftRequestException.Of(error),
+            _ => throw new InvariantException($"{reply.GetType().Name} came in place of {typeof(TReply).Name}"),
+        };
+
     /// <summary>Throws if every server would refuse the request because of its size.</summary>
     internal static void CheckSize(ServerRequest request)
     {
@@ -88,6 +165,9 @@ public sealed class RaftClient(IOperator server)
             throw new RaftRequestException(RaftRequestError.TooLarge, problem);
         }
     }
+
+    private async Task<WatchReply> WaitAsync(WaitRequest request, CancellationToken cancellationToken) =>
+        Expect<WatchReply>(await _server.RequestAsync(request, cancellationToken).ConfigureAwait(false));
 
     private Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
     {

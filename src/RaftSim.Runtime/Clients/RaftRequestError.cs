@@ -28,4 +28,10 @@ public enum RaftRequestError
     /// The client session has expired. A command that was sent before may have been applied. Open a new session.
     /// </summary>
     SessionExpired,
+
+    /// <summary>
+    /// A watch cannot continue: the server no longer has the next events, or the state was replaced. Read the state again, and
+    /// watch from its index.
+    /// </summary>
+    EventsLost,
 }

@@ -10,6 +10,9 @@ public sealed partial class ServerHost
     private readonly Lock _calling = new();
     private readonly Dictionary<ulong, Call> _calls = [];
     private ulong _lastRequestId;
+
+    // The calls that only wait for an index or for events. They are no sign of load.
+    private int _waits;
     private bool _isClosedToCalls = true;
     private volatile bool _isStopping;
 
@@ -82,7 +85,7 @@ public sealed partial class ServerHost
             bool isHeld = request is ProposeRequest && HoldsCommands;
 
             // With several callers it is faster to let requests gather until the loop takes them together.
-            isAlone = _handlesAnywhere && _calls.Count == 0 && !isHeld;
+            isAlone = _handlesAnywhere && _calls.Count == _waits && !isHeld;
             ulong id = call.Id = ++_lastRequestId;
             bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld
                 ? _inbox.TryHold(id, request, HoldMax)
@@ -94,6 +97,7 @@ public sealed partial class ServerHost
 
             _calls.Add(id, call);
             _commands += request is ProposeRequest ? 1 : 0;
+            _waits += request is WaitRequest ? 1 : 0;
         }
 
         if (isAlone)
@@ -125,6 +129,7 @@ public sealed partial class ServerHost
         {
             _calls.Remove(requestId, out Call? call);
             _commands -= call?.Request is ProposeRequest ? 1 : 0;
+            _waits -= call?.Request is WaitRequest ? 1 : 0;
             return call;
         }
     }
@@ -139,7 +144,7 @@ public sealed partial class ServerHost
             _isClosedToCalls = true;
             left = [.. _calls.Values];
             _calls.Clear();
-            _commands = 0;
+            _commands = _waits = 0;
         }
 
         string reason = _failure is null ? ShuttingDown : "the server has failed";

@@ -28,9 +28,10 @@ internal sealed class OutputDigest
     /// <summary>Returns the digest of an answer to a caller.</summary>
     public static ulong Of(ServerReply reply) => Wordless.Of(reply) switch
     {
-        // These two are never forwarded, so they have no wire format.
+        // These are never forwarded, so they have no wire format.
         AgentReply agent => Of(agent),
         JoinReply join => Fold((ulong)join.Joined, (ulong)join.Error.Length, (ulong)join.Warning.Length),
+        WatchReply watch => Fold(watch.Through.Value, (ulong)watch.Batches.Count, watch.IsLost ? 1UL : 0UL),
         ServerReply other => Of(RequestMap.To(new ForwardedReply(default, other) { Term = default })),
     };
 

@@ -95,6 +95,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
                 results.Add(result);
                 bool isCommand = SessionMachine.IsForMachine(entry, result);
                 world.Answers?.HandleApplied(new(entry, result.Result, isCommand, server.Number, Restored));
+                world.Watches?.Published(server.Number, entry, result.Events);
                 if (isCommand)
                 {
                     world.Observe(server, entry, result.Result);

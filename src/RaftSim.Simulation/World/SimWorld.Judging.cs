@@ -14,6 +14,9 @@ public sealed partial class SimWorld
     private LivenessUnderFaults? _livenessBefore;
     private bool _hasComparedStates;
 
+    /// <summary>Knows what state machines have published; <see langword="null"/> in a world without checkers.</summary>
+    internal Watches? Watches { get; private set; }
+
     internal void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
     {
         AppliedObservation observation = new(server.Number, server.Incarnation, entry, result);
@@ -178,6 +181,7 @@ public sealed partial class SimWorld
         new CallersAnswered(ClockOf, number => At(number).Options.ElectionTimeout, IsApplying),
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
+        Watches = new Watches(Order.InLog),
         _reconnections = new Reconnections(this),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];

@@ -91,12 +91,14 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     // The part of a request's draw that belongs to the client with a session.
     private const int ClientPart = 0;
+    private const int ReaderPart = 1;
 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Workload);
     private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
         .Select(_ => new SessionClient(world))
         .ToArray();
 
+    private readonly WatchClient[] _readers = [new(world), new(world)];
     private ulong _count;
     private Duration _gap = workload.Gap;
     private bool _isStopped;
@@ -137,6 +139,11 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
             else
             {
                 world.Call(server, Make(draw));
+            }
+
+            if (world.Watches is { HasEvents: true } && world.IsUp(server))
+            {
+                _readers[draw.Below(WorkloadKey.Reader, _readers.Length)].Act(draw.At(ReaderPart), server);
             }
 
             world.Follows(null);
@@ -209,5 +216,6 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         public const ushort Length = 7;
         public const ushort HasSession = 8;
         public const ushort Client = 9;
+        public const ushort Reader = 10;
     }
 }

@@ -88,6 +88,7 @@ public sealed class WireRoundTripTests
         Type[] neverSent =
         [
             typeof(GetAgentRequest), typeof(AgentReply), typeof(JoinRequest), typeof(JoinReply), typeof(LeaveRequest),
+            typeof(WatchRequest), typeof(WaitForIndexRequest), typeof(WatchReply),
         ];
         Assert.Empty(all.Except(seen).Except(neverSent));
     }

@@ -63,6 +63,7 @@ public sealed class EveryCheckerTests
         ["votes-given"] = typeof(VotesGivenTests),
         ["votes-owed"] = typeof(OwedStepsTests),
         ["wakes"] = typeof(ClusterTimeTests),
+        ["watches"] = typeof(WatchTests),
         ["workload"] = typeof(OwnMachineTests),
     };
 

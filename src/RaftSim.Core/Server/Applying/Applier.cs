@@ -43,6 +43,8 @@ internal sealed class Applier
 
     public RestoreProgress Restores { get; }
 
+    public EventBuffer Events { get; } = new();
+
     /// <summary>The last committed entry that was handled. The state machine may not have applied it yet.</summary>
     public LogIndex Submitted { get; private set; }
 
@@ -89,6 +91,12 @@ internal sealed class Applier
     public void HandleApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
     {
         Restores.NoteApplied(through, results);
+        if (Events.Add(results))
+        {
+            // Readers on followers should not wait for the next heartbeat.
+            AnnounceCommit();
+        }
+
         if (results.Count > 0)
         {
             NoteWakeAt(results[^1].Index, results[^1].WakeAt);
@@ -138,6 +146,7 @@ internal sealed class Applier
     public void Recover(SnapshotManifest manifest, LogIndex last)
     {
         State.Restore(manifest);
+        Events.NoteReplacement(last, State.IndexShift);
         Submitted = _applied = _lastHandedOver = last;
     }
 
@@ -145,6 +154,7 @@ internal sealed class Applier
     public void Install(SnapshotManifest manifest, LogPosition last)
     {
         State.Restore(manifest);
+        Events.NoteReplacement(last.Index, State.IndexShift);
         Submitted = _lastHandedOver = last.Index;
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
         _isApplying = true;
@@ -242,6 +252,11 @@ internal sealed class Applier
     private void HandOver(in AppliedEntry entry, PendingRequest? pending)
     {
         _forStateMachine.Add(entry);
+        if (entry.Restore is { Verb: RestoreVerb.Commit })
+        {
+            Events.NoteReplacement(entry.Index, entry.IndexShift);
+        }
+
         if (pending is not null)
         {
             _resultsWanted.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.IndexShift : 0));

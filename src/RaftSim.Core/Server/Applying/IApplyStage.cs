@@ -35,6 +35,17 @@ public readonly record struct AppliedEntry(
 
     /// <summary>Whether the entry only passes the time.</summary>
     internal bool IsTick { get; init; }
+
+    /// <summary>Receives what the state machine publishes; <see langword="null"/> outside of a server.</summary>
+    internal EventCollector? Collector { get; init; }
+
+    /// <summary>
+    /// Publishes an event to the watches on this server, from <c>Apply</c> or <c>Wake</c> of a state machine.
+    /// Like an answer, it may depend only on the state and the entry. Does nothing for an entry that a test has created.
+    /// </summary>
+    /// <param name="data">The event, in the state machine's own format. It is copied.</param>
+    /// <exception cref="InvalidOperationException">The call that received the entry has ended.</exception>
+    public void Publish(ReadOnlySpan<byte> data) => Collector?.Add(data);
 }
 
 /// <summary>

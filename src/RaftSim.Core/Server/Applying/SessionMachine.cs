@@ -13,6 +13,7 @@ public sealed class SessionMachine(IStateMachine machine)
 {
     private readonly SessionTable _sessions = new();
     private readonly ArrayBufferWriter<byte> _result = new();
+    private readonly EventCollector _events = new();
 
     // An operator's restore through the log, and why this state machine cannot accept it.
     private ISnapshotSink? _restoring;
@@ -25,7 +26,7 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
 
-    /// <summary>When the state machine wants to be woken. It is asked once after each change, because that may be costly.</summary>
+    /// <summary>When the state machine wants to be woken. It is asked once after each change: that may be costly.</summary>
     internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, Inner.WakeAt)).Time;
 
     /// <summary>Whether an entry with this result was passed to the user's state machine.</summary>
@@ -48,7 +49,9 @@ public sealed class SessionMachine(IStateMachine machine)
             return known;
         }
 
-        AppliedEntry shown = entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false };
+        AppliedEntry shown =
+            entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events };
+        _events.Open();
         if (WakeAt <= entry.ClusterTime)
         {
             Inner.Wake(shown with { Payload = default, Session = null });
@@ -57,7 +60,7 @@ public sealed class SessionMachine(IStateMachine machine)
 
         if (entry.IsTick)
         {
-            return new ApplyResult(entry.Index, default);
+            return new ApplyResult(entry.Index, default) { Events = _events.Close(shown.Index) };
         }
 
         _result.ResetWrittenCount();
@@ -69,7 +72,7 @@ public sealed class SessionMachine(IStateMachine machine)
             _sessions.Remember(shown.Index, entry.Session.Target, result, entry.Session.ForgetsGaps);
         }
 
-        return new ApplyResult(entry.Index, result);
+        return new ApplyResult(entry.Index, result) { Events = _events.Close(shown.Index) };
     }
 
     /// <summary>Notes that the state may have changed.</summary>

@@ -1,0 +1,136 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// The latest events of this server's state machine. All readers share them, and each one keeps its own place, so a slow reader
+/// costs no memory. They are not stored: after a restart, applying the log publishes them again at the same indexes.
+/// </summary>
+internal sealed class EventBuffer
+{
+    /// <summary>The most events that are kept.</summary>
+    public const int EventsMax = 65_536;
+
+    /// <summary>The most bytes of events that are kept.</summary>
+    public const int BytesMax = 16 << 20;
+
+    // A reader holds one part while it works, even after the buffer has dropped it.
+    private const int PartEventsMax = 1_024;
+    private const int PartBytesMax = 1 << 20;
+
+    // The places before _first are empty.
+    private readonly List<EventBatch> _batches = [];
+    private readonly Queue<(LogIndex Index, ulong Shift)> _replacements = new();
+    private int _first;
+    private long _events;
+    private long _bytes;
+    private ulong _shift;
+
+    /// <summary>The index after which no event is missing, as callers count.</summary>
+    public LogIndex Start { get; private set; }
+
+    /// <summary>The index up to which the state machine has applied the log, as callers count.</summary>
+    public LogIndex Applied { get; private set; }
+
+    /// <summary>A reader before this index has something to learn: events, or that it has lost some.</summary>
+    public LogIndex Latest => _first < _batches.Count ? _batches[^1].Index : Start;
+
+    /// <summary>Keeps the events among the results of the state machine. Returns whether there were any.</summary>
+    public bool Add(IReadOnlyList<ApplyResult> results)
+    {
+        bool hasAdded = false;
+        for (int i = 0; i < results.Count; i++)
+        {
+            if (results[i].Events is { } batch)
+            {
+                Add(batch);
+                hasAdded = true;
+            }
+        }
+
+        return hasAdded;
+    }
+
+    /// <summary>
+    /// Notes that the state will be replaced at an index of the log, by a snapshot or by an operator's restore. No events
+    /// describe that change.
+    /// </summary>
+    /// <param name="index">The index in the log.</param>
+    /// <param name="shift">The <see cref="ClusterState.IndexShift"/> from there on.</param>
+    public void NoteReplacement(LogIndex index, ulong shift) => _replacements.Enqueue((index, shift));
+
+    /// <summary>Notes how far the state machine has applied the log. Must be called before the buffer is read.</summary>
+    public void Reach(LogIndex applied)
+    {
+        while (_replacements.TryPeek(out (LogIndex Index, ulong Shift) next) && next.Index <= applied)
+        {
+            _shift = _replacements.Dequeue().Shift;
+            DropThrough(next.Index + _shift);
+        }
+
+        Applied = applied + _shift;
+    }
+
+    /// <summary>Returns the next events after an index.</summary>
+    public WatchReply Read(LogIndex after)
+    {
+        if (after < Start)
+        {
+            return new WatchReply(Applied, []) { IsLost = true };
+        }
+
+        List<EventBatch> part = [];
+        (long events, long bytes) = (0, 0);
+        for (int at = FirstAfter(after); at < _batches.Count; at++)
+        {
+            if (events >= PartEventsMax || bytes >= PartBytesMax)
+            {
+                return new WatchReply(part[^1].Index, part);
+            }
+
+            part.Add(_batches[at]);
+            events += _batches[at].Events.Count;
+            bytes += _batches[at].CountBytes();
+        }
+
+        return new WatchReply(Applied, part);
+    }
+
+    private void Add(EventBatch batch)
+    {
+        _batches.Add(batch);
+        _events += batch.Events.Count;
+        _bytes += batch.CountBytes();
+        while (_events > EventsMax || _bytes > BytesMax)
+        {
+            DropThrough(_batches[_first].Index);
+        }
+    }
+
+    private void DropThrough(LogIndex index)
+    {
+        Start = LogIndex.Max(Start, index);
+        for (; _first < _batches.Count && _batches[_first].Index <= index; _first++)
+        {
+            _events -= _batches[_first].Events.Count;
+            _bytes -= _batches[_first].CountBytes();
+            _batches[_first] = null!;
+        }
+
+        if (_first > _batches.Count - _first)
+        {
+            _batches.RemoveRange(0, _first);
+            _first = 0;
+        }
+    }
+
+    private int FirstAfter(LogIndex index)
+    {
+        (int low, int high) = (_first, _batches.Count);
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            (low, high) = _batches[middle].Index <= index ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+}

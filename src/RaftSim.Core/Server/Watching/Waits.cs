@@ -1,0 +1,76 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Holds the callers that wait for an index or for events on this server. They are kept apart from other requests, because they
+/// need no leader, and must not delay a server that stops.
+/// </summary>
+internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
+{
+    private static readonly LogIndex _never = new(ulong.MaxValue);
+
+    private readonly List<Waiter> _waiters = [];
+
+    // The lowest indexes in the requests, so that a step in which no answer is due does not look at every caller.
+    private LogIndex _firstAwaited = _never;
+    private LogIndex _firstWatched = _never;
+
+    /// <summary>When the time of the next caller is up.</summary>
+    public MonoTime NextDeadline => _waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never;
+
+    /// <summary>Accepts a request. <see cref="AnswerDue"/> must follow.</summary>
+    public void Accept(ulong requestId, WaitRequest request, MonoTime now)
+    {
+        if (_waiters.Count >= Limits.PendingRequestsMax)
+        {
+            events.Reply(requestId, new ErrorReply(ServerErrorKind.Busy, $"{_waiters.Count} watches are already waiting"));
+            return;
+        }
+
+        _waiters.Add(new Waiter(requestId, request, now + self.Options.RequestTimeout));
+        NoteIndexOf(request);
+    }
+
+    /// <summary>Answers the callers that have what they wait for, or whose time is up.</summary>
+    public void AnswerDue(MonoTime now)
+    {
+        EventBuffer buffer = applier.Events;
+        buffer.Reach(applier.Applied);
+        if (_firstAwaited > buffer.Applied && _firstWatched >= buffer.Latest && now < NextDeadline)
+        {
+            return;
+        }
+
+        _firstAwaited = _firstWatched = _never;
+        int kept = 0;
+        for (int i = 0; i < _waiters.Count; i++)
+        {
+            Waiter waiter = _waiters[i];
+            if (AnswerOf(waiter.Request, buffer, now >= waiter.Deadline) is { } reply)
+            {
+                events.Reply(waiter.Id, reply);
+            }
+            else
+            {
+                _waiters[kept++] = waiter;
+                NoteIndexOf(waiter.Request);
+            }
+        }
+
+        _waiters.RemoveRange(kept, _waiters.Count - kept);
+    }
+
+    private static WatchReply? AnswerOf(WaitRequest request, EventBuffer buffer, bool isLate) => request switch
+    {
+        WatchRequest watch when isLate || watch.After < buffer.Latest => buffer.Read(watch.After),
+        WaitForIndexRequest wait when isLate || wait.Index <= buffer.Applied => new WatchReply(buffer.Applied, []),
+        _ => null,
+    };
+
+    private void NoteIndexOf(WaitRequest request)
+    {
+        _firstWatched = request is WatchRequest watch ? LogIndex.Min(_firstWatched, watch.After) : _firstWatched;
+        _firstAwaited = request is WaitForIndexRequest wait ? LogIndex.Min(_firstAwaited, wait.Index) : _firstAwaited;
+    }
+
+    private readonly record struct Waiter(ulong Id, WaitRequest Request, MonoTime Deadline);
+}

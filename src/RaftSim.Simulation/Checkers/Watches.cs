@@ -1,0 +1,137 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks what a reader relies on. Every server publishes the same events at an index. A watch gets exactly those after its
+/// index, or learns that it must read the state again; that happens after every restore, and never without a cause. A server
+/// that reports an index has applied it.
+/// </summary>
+/// <param name="inLog">Returns the index in the log for one that a caller sees.</param>
+internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
+{
+    private readonly List<EventBatch> _published = [];
+    private readonly List<LogIndex> _indexes = [];
+    private readonly List<LogIndex> _restores = [];
+    private readonly PerServer<Known> _servers = new(_ => new Known());
+    private LogIndex _last;
+
+    /// <inheritdoc/>
+    public string Name => "watches";
+
+    /// <inheritdoc/>
+    /// <remarks>A state machine that publishes nothing has no readers.</remarks>
+    public bool? HasJudged { get; private set; }
+
+    /// <summary>Whether a state machine has published anything.</summary>
+    public bool HasEvents => _published.Count > 0;
+
+    /// <summary>Handles an entry that a server has passed to its state machine, and the events that came of it.</summary>
+    public void Published(int server, in AppliedEntry entry, EventBatch? batch)
+    {
+        LogIndex index = entry.Index + entry.IndexShift;
+        if (entry.Restore is { Verb: not RestoreVerb.Commit })
+        {
+            return;
+        }
+
+        if (index <= _servers[server].Reported)
+        {
+            throw Broken(server, $"applies index {index} only now, but has reported {_servers[server].Reported} as applied");
+        }
+
+        if (index <= _last)
+        {
+            EventBatch? first = _indexes.BinarySearch(index) is >= 0 and int at ? _published[at] : null;
+            if (!AreSame(first, batch))
+            {
+                throw Broken(server, $"published {Text(batch)} at index {index}, but {Text(first)} was published there before; "
+                    + "events must depend only on the state and the entry");
+            }
+
+            return;
+        }
+
+        _last = index;
+        if (entry.Restore is { Verb: RestoreVerb.Commit })
+        {
+            _restores.Add(index);
+        }
+
+        if (batch is not null)
+        {
+            _published.Add(batch);
+            _indexes.Add(index);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Restored(int server, int incarnation, LogIndex through) => _servers[server].Snapshot = through;
+
+    /// <inheritdoc/>
+    public void Stopped(int server) => _servers[server] = new Known();
+
+    /// <inheritdoc/>
+    public void Replied(in ReplyObservation observation)
+    {
+        if (observation.Reply is not WatchReply reply)
+        {
+            return;
+        }
+
+        HasJudged = true;
+        Known known = _servers[observation.Server];
+        known.Reported = LogIndex.Max(known.Reported, reply.Through);
+        if (observation.Request is WatchRequest watch)
+        {
+            Check(observation.Server, watch.After, reply);
+        }
+    }
+
+    private static bool AreSame(EventBatch? one, EventBatch? other) => one is null || other is null
+        ? one is null && other is null
+        : one.Index == other.Index && one.Events.Count == other.Events.Count
+            && one.Events.Zip(other.Events).All(static pair => pair.First.Span.SequenceEqual(pair.Second.Span));
+
+    private static string Text(EventBatch? batch) => batch is null
+        ? "nothing"
+        : string.Join(", ", batch.Events.Take(8).Select(static data => Readable.Of(data.Span)));
+
+    private void Check(int server, LogIndex after, WatchReply reply)
+    {
+        List<EventBatch> due = _published[FirstAfter(after)..FirstAfter(LogIndex.Max(after, reply.Through))];
+        bool isRestored = _restores.Exists(restore => after < restore && restore <= reply.Through);
+        string watch = $"a watch from index {after} up to {reply.Through}";
+        if (reply.IsLost)
+        {
+            bool isTooMuch = due.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
+                || due.Sum(static batch => batch.CountBytes()) > EventBuffer.BytesMax;
+            if (!isRestored && !isTooMuch && inLog(after) >= _servers[server].Snapshot)
+            {
+                throw Broken(server, $"ended {watch} without a cause");
+            }
+        }
+        else if (isRestored)
+        {
+            throw Broken(server, $"continued {watch}, although the state was restored in between");
+        }
+        else if (due.Count != reply.Batches.Count || !due.Zip(reply.Batches).All(static pair => AreSame(pair.First, pair.Second)))
+        {
+            throw Broken(server, $"gave {watch} events of [{string.Join(", ", reply.Batches.Select(static one => one.Index))}] "
+                + $"that differ from those published at [{string.Join(", ", due.Select(static one => one.Index))}]");
+        }
+    }
+
+    private int FirstAfter(LogIndex index) => _indexes.BinarySearch(index) is var at && at >= 0 ? at + 1 : ~at;
+
+    private ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
+
+    private sealed class Known
+    {
+        /// <summary>The highest index that the server has reported as applied, as callers count.</summary>
+        public LogIndex Reported { get; set; }
+
+        /// <summary>The index in the log of the last snapshot that it has restored.</summary>
+        public LogIndex Snapshot { get; set; }
+    }
+}

@@ -1,0 +1,42 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>A caller that follows the events of the state machine, and moves from server to server.</summary>
+internal sealed class WatchClient(SimWorld world)
+{
+    private const int AheadMax = 4;
+    private const int BehindMax = 200;
+
+    private SimRequest? _open;
+    private LogIndex _place;
+
+    /// <summary>Makes the next request, unless the last one still waits.</summary>
+    public void Act(Draw draw, int server)
+    {
+        if (_open is { IsOver: false })
+        {
+            return;
+        }
+
+        if (_open is { Request: WatchRequest, Reply: WatchReply reply })
+        {
+            // After a loss, a real reader would get this index with the state.
+            _place = LogIndex.Max(_place, reply.Through);
+        }
+
+        _open = world.Request(server, draw.Below(WatchKey.Kind, 8) switch
+        {
+            0 => new WaitForIndexRequest(_place + (ulong)draw.Below(WatchKey.Ahead, AheadMax)),
+            1 => new WatchRequest(new(_place.Value - Math.Min(_place.Value, (ulong)draw.Below(WatchKey.Behind, BehindMax)))),
+            _ => new WatchRequest(_place),
+        });
+    }
+
+    private static class WatchKey
+    {
+        public const ushort Kind = 1;
+        public const ushort Ahead = 2;
+        public const ushort Behind = 3;
+    }
+}
