@@ -54,7 +54,7 @@ public sealed class WatchTests
 
         Assert.False(far.IsOver);
         world.RunFor(Duration.Seconds(11));
-        Assert.InRange(Assert.IsType<WatchReply>(far.Reply).Through, index, world.Committed);
+        Assert.InRange(Assert.IsType<WatchReply>(far.Reply).Through.Value, index.Value, world.Committed.Value);
     }
 
     // Goal: a follower's readers do not wait for the next heartbeat.
