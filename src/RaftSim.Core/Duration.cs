@@ -20,6 +20,15 @@ public readonly partial record struct Duration(long Nanos) : IComparable<Duratio
     /// <summary>Returns a duration of whole seconds.</summary>
     public static Duration Seconds(long count) => new(checked(count * 1_000_000_000));
 
+    /// <summary>Returns the same length of time; throws <see cref="OverflowException"/> beyond about 292 years.</summary>
+    public static Duration FromTimeSpan(TimeSpan span) => new(checked(span.Ticks * TimeSpan.NanosecondsPerTick));
+
+    /// <inheritdoc cref="FromTimeSpan"/>
+    public static implicit operator Duration(TimeSpan span) => FromTimeSpan(span);
+
+    /// <summary>Returns the same length of time, without the part below 100 ns.</summary>
+    public TimeSpan ToTimeSpan() => new(Nanos / TimeSpan.NanosecondsPerTick);
+
     /// <inheritdoc/>
     public int CompareTo(Duration other) => Nanos.CompareTo(other.Nanos);
 

@@ -5,7 +5,6 @@ namespace RaftSim;
 /// timestamps), never to decide when something is due.
 /// </summary>
 /// <param name="UnixNanos">Nanoseconds since 1970; <see cref="None"/> has the smallest value.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>
 {
     /// <summary>No moment: Go's zero time, <c>0001-01-01T00:00:00Z</c>. Earlier than every other value.</summary>
@@ -13,6 +12,22 @@ public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>
 
     /// <summary>Whether this is <see cref="None"/>.</summary>
     public bool IsNone => UnixNanos == long.MinValue;
+
+    /// <summary>
+    /// Returns the same moment, or <see cref="None"/> for <see cref="DateTimeOffset.MinValue"/>. Throws
+    /// <see cref="OverflowException"/> for any other that is more than about 292 years from 1970.
+    /// </summary>
+    public static WallTime FromDateTimeOffset(DateTimeOffset time) =>
+        time == DateTimeOffset.MinValue ? None : new(Duration.FromTimeSpan(time - DateTimeOffset.UnixEpoch).Nanos);
+
+    /// <summary>
+    /// Returns the same moment in UTC, rounded down to 100 ns; <see cref="DateTimeOffset.MinValue"/> for <see cref="None"/>.
+    /// </summary>
+    public DateTimeOffset ToDateTimeOffset()
+    {
+        (long ticks, long rest) = Math.DivRem(UnixNanos, TimeSpan.NanosecondsPerTick);
+        return IsNone ? DateTimeOffset.MinValue : DateTimeOffset.UnixEpoch.AddTicks(rest < 0 ? ticks - 1 : ticks);
+    }
 
     /// <inheritdoc/>
     public int CompareTo(WallTime other) => UnixNanos.CompareTo(other.UnixNanos);

@@ -25,7 +25,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
 
     private readonly AccessControl _access = new(options.Value.Checked().Access, time ?? TimeProvider.System);
     private readonly TimeSpan _pauseMax =
-        TimeSpan.FromTicks(options.Value.Limits.RequestTimeout.Nanos / TimeSpan.NanosecondsPerTick);
+        options.Value.Limits.RequestTimeout.ToTimeSpan();
 
     /// <summary>Returns the rights of a call's sender.</summary>
     public ValueTask<AccessRights> RightsOfAsync(HttpContext context, IOperator server) => _access.RightsOfAsync(context, server);

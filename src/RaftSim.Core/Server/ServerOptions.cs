@@ -206,6 +206,9 @@ public sealed record ServerOptions
     /// <summary>The settings of the Raft engine, except its identity.</summary>
     internal RaftOptions Raft { get; init; } = new() { Self = default, Codec = WireCodec.Configurations };
 
+    /// <summary>Gets the number of each request and its identity in the log, so that the simulator can match them.</summary>
+    internal Action<ulong, CommandId>? Accepted { get; init; }
+
     /// <summary>
     /// Throws an <see cref="ArgumentException"/> that names the value and the rule if a setting is out of range.
     /// </summary>

@@ -29,6 +29,9 @@ internal sealed class SameAnswers(SimWorld world)
     /// <summary>The last entry that any state machine has applied.</summary>
     public LogIndex Last => _indexes.Count > 0 ? _indexes[^1] : LogIndex.Zero;
 
+    /// <summary>How many restores by an operator were applied up to <see cref="Last"/>.</summary>
+    public int Restores { get; private set; }
+
     /// <summary>Handles an entry that a server has applied.</summary>
     public void HandleApplied(in Applied applied)
     {
@@ -37,6 +40,7 @@ internal sealed class SameAnswers(SimWorld world)
         {
             _log.Add(applied);
             _indexes.Add(index);
+            Restores += applied.Entry.Restore is { Verb: RestoreVerb.Commit } ? 1 : 0;
             return;
         }
 

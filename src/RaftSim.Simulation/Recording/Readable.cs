@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// <summary>Formats the bytes of commands, queries and answers for human readers.</summary>
 internal static class Readable
 {
-    private const int BytesMax = 80;
+    private const int BytesMax = 200;
 
     /// <summary>Returns text in quotation marks, and anything else in hexadecimal. Long values are truncated.</summary>
     public static string Of(ReadOnlySpan<byte> bytes)

@@ -10,7 +10,7 @@ public sealed record DecisionEntry(Decision Decision, Duration At, string Words)
 /// <summary>The decisions that took effect in a run, in order: <see cref="SimWorld.Decisions"/>.</summary>
 public sealed class DecisionLog
 {
-    // Long enough to recognise the decision. The effects of a thousand blows are not all listed.
+    // Long enough to recognise the decision. Its first effect is always listed, but not those of a thousand blows.
     private const int WordsMax = 90;
     private const string AndMore = ", and so on";
 
@@ -40,6 +40,6 @@ public sealed class DecisionLog
 
         string what = at == entry.At ? words : $"at {at.Rounded()} {words}";
         string more = entry.Words.Length == 0 ? what : $"{entry.Words}, {what}";
-        _entries[place] = entry with { Words = more.Length > WordsMax ? entry.Words + AndMore : more };
+        _entries[place] = entry with { Words = more.Length > WordsMax && entry.Words.Length > 0 ? entry.Words + AndMore : more };
     }
 }

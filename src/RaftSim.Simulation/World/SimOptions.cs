@@ -63,6 +63,9 @@ public sealed record SimOptions
     /// <summary>Additional checkers, besides the built-in ones.</summary>
     public IReadOnlyList<IChecker> Checkers { get; init; } = [];
 
+    /// <summary>Creates additional checkers that need their world.</summary>
+    internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
+
     /// <summary>
     /// Whether all checkers watch the world, and its trace hash covers the contents of messages. Without that, the servers do
     /// exactly the same, in a fraction of the time. Default: yes.

@@ -127,6 +127,7 @@ public sealed partial class SimWorld
     private string GistInWords(ServerRequest request) => request switch
     {
         ProposeRequest { Session: null } propose when HasOwnCommands => $"the command {Readable.Of(propose.Payload.Span)}",
+        ProposeRequest propose when HasOwnCommands => $"the command {Readable.Of(propose.Payload.Span)} as {propose.Session}",
         QueryRequest query when HasOwnCommands => $"the query {Readable.Of(query.Query.Span)}",
         _ => Gist(request),
     };

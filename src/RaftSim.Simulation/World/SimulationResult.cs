@@ -161,6 +161,8 @@ public sealed class SimulationFailedException : Exception
     /// <summary>Creates an exception without a result that was caused by another exception.</summary>
     public SimulationFailedException(string message, Exception inner) : base(message, inner) { }
 
+    internal SimulationFailedException(string message, SimulationResult result) : base(message) => Result = result;
+
     /// <summary>The result of the run up to the failure.</summary>
     public SimulationResult? Result { get; }
 }

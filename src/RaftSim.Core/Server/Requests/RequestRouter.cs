@@ -38,6 +38,7 @@ internal sealed class RequestRouter(
             Deadline = now + self.Options.RequestTimeout,
         };
         Invariant.Require(callers.Pending.TryAdd(pending));
+        self.Options.Accepted?.Invoke(requestId, pending.Command);
         Advance(pending, now);
         ScheduleCheck(now);
     }

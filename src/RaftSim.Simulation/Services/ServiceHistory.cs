@@ -1,0 +1,67 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Services;
+
+/// <summary>Records the commands that a world applies, and shows each of them to the user's invariants.</summary>
+/// <param name="world">The world.</param>
+/// <param name="requests">The number of the request for each command.</param>
+/// <param name="invariants">The invariants.</param>
+internal sealed class ServiceHistory(
+    SimWorld world, Lookup<CommandId, ulong> requests, IReadOnlyList<ServiceInvariant> invariants) : IChecker
+{
+    private readonly List<SimCommand> _commands = [];
+    private readonly List<LogIndex> _indexes = [];
+
+    /// <inheritdoc/>
+    public string Name => "service";
+
+    /// <summary>The commands, in the order of the log.</summary>
+    public IReadOnlyList<SimCommand> Commands => _commands;
+
+    /// <summary>The invariants.</summary>
+    public IReadOnlyList<ServiceInvariant> Invariants => invariants;
+
+    /// <inheritdoc/>
+    public void Applied(in AppliedObservation observation)
+    {
+        int at = _indexes.BinarySearch(observation.Entry.Index);
+        SimCommand command = at < 0 ? Add(~at, observation) : _commands[at];
+        foreach (ServiceInvariant invariant in invariants)
+        {
+            if (BreachOf(invariant, observation.Server, command, isFirst: at < 0) is { } breach)
+            {
+                throw new ViolationException(invariant.Name, breach);
+            }
+        }
+    }
+
+    private SimCommand Add(int at, in AppliedObservation observation)
+    {
+        AppliedEntry entry = observation.Entry;
+        SimCommand command = new()
+        {
+            Entry = entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0 },
+            Answer = observation.Result,
+            AskedAt = world.Requests[(int)requests[entry.Command]].AskedAt.ToTimeSpan(),
+            AppliedAt = world.Now.ToTimeSpan(),
+            Restores = world.Answers?.Restores ?? 0,
+        };
+        _indexes.Insert(at, entry.Index);
+        _commands.Insert(at, command);
+        return command;
+    }
+
+    // An invariant may use the assertions of a test framework.
+    private string? BreachOf(ServiceInvariant invariant, int server, SimCommand command, bool isFirst)
+    {
+        try
+        {
+            return invariant.Breach(server, world.StateMachine(server), command, isFirst);
+        }
+        catch (Exception exception) when (exception is not ViolationException)
+        {
+            return $"it threw on server {server} after {command}: {exception}";
+        }
+    }
+}

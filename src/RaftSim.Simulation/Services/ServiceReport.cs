@@ -1,0 +1,64 @@
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Shrinking;
+
+namespace RaftSim.Simulation.Services;
+
+/// <summary>Describes the failure of a service for its author.</summary>
+internal static class ServiceReport
+{
+    private const int LinesMax = 40;
+
+    /// <summary>Returns the exception for a failed run.</summary>
+    /// <param name="result">The result of the run.</param>
+    /// <param name="commands">The commands that it applied.</param>
+    /// <param name="left">How it was shrunk; null if its seed did not fail again.</param>
+    public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? left)
+    {
+        List<string> lines =
+        [
+            $"seed {result.Seed}: {result.Verdict}",
+            $"replay: Run(seeds: 1, firstSeed: {result.Seed})",
+            .. left is null
+                ? ["not shrunk: the seed did not fail again, so the run depends on a clock, random numbers or shared state"]
+                : Remains(left),
+            .. Section("commands", [.. Describe(commands)]),
+            .. result.Violation!.Explanation.ReplaceLineEndings("\n").Split('\n', 2).Skip(1),
+        ];
+        return new SimulationFailedException(string.Join('\n', lines), result);
+    }
+
+    private static string[] Remains(ShrunkRun left) =>
+    [
+        $"shrunk from {left.Before} faults and requests to {left.Decisions.Count} in {left.Runs} runs",
+        "traits of the world that it needs: "
+            + string.Join(", ", ScenarioParser.NamesOf(SwarmTraits.All & ~left.Scenario.Calm).DefaultIfEmpty("none")),
+        .. Section(
+            "faults",
+            [
+                .. left.Decisions.Where(static entry => entry.Decision.Kind != DecisionKind.Request)
+                    .Select(static entry => $"at {entry.At.Rounded()} {FaultCounts.NameOf(entry.Decision.Fault)}: {entry.Words}"),
+            ]),
+    ];
+
+    private static IEnumerable<string> Describe(IReadOnlyList<SimCommand> commands)
+    {
+        int restores = 0;
+        foreach (SimCommand command in commands)
+        {
+            for (; restores < command.Restores; restores++)
+            {
+                yield return "an operator restores an archive";
+            }
+
+            yield return command.ToString();
+        }
+    }
+
+    private static string[] Section(string title, string[] lines) => lines.Length == 0
+        ? [$"{title}: none"]
+        :
+        [
+            lines.Length > LinesMax ? $"{title}, the last {LinesMax} of {lines.Length}:" : $"{title}:",
+            .. lines.TakeLast(LinesMax).Select(static line => $"  {line}"),
+        ];
+}
