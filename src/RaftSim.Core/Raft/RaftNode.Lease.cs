@@ -26,6 +26,15 @@ public sealed partial class RaftNode
 
     // ---- Leader ----
 
+    /// <summary>Like <see cref="RequestRead"/>, but a majority is asked even while this server holds a lease.</summary>
+    internal ProposeResult RequestReadWithoutLease(ulong context, MonoTime now)
+    {
+        (MonoTime? lease, _leaseUntil) = (_leaseUntil, null);
+        ProposeResult result = RequestRead(context, now);
+        _leaseUntil = lease;
+        return result;
+    }
+
     private void BeginLeaseRound()
     {
         if (_options.ReadLease && _leaseRound == 0)

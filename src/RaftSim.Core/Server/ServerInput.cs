@@ -33,6 +33,9 @@ public enum ServerInputKind : byte
 
     /// <summary>The system of another server has refused a connection.</summary>
     Refused,
+
+    /// <summary>A job waits for a tenure, in which it may act as the leader.</summary>
+    TenureWanted,
 }
 
 /// <summary>The outcome of an entry for the state machine or its client sessions.</summary>
@@ -163,4 +166,7 @@ public readonly struct ServerInput
     /// </summary>
     public static ServerInput Requested(ulong requestId, ServerRequest request) =>
         new(ServerInputKind.Requested, requestId, request);
+
+    /// <summary>A job waits for a tenure.</summary>
+    internal static ServerInput TenureWanted(ITenureHolder holder) => new(ServerInputKind.TenureWanted, 0, holder);
 }

@@ -34,6 +34,7 @@ public sealed class ServerNode
     private readonly Discovery _discovery;
     private readonly MessageGate _gate;
     private readonly Leadership _leadership;
+    private readonly Tenures _tenures;
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
@@ -101,6 +102,7 @@ public sealed class ServerNode
         _leadership = new Leadership(
             _self, _events, identities, _members, _outbox, callers, _reports, _applier, compatibility, _discovery);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
+        _tenures = new Tenures(_self, identities, _applier, _leadership.Proposer);
 
         _reads = new Reads(_self, identities, callers.Pending);
         _queries = new Queries(identities, callers, _applier, apply);
@@ -157,6 +159,7 @@ public sealed class ServerNode
             MonoTime next = MonoTime.Min(_self.Raft.NextDeadline, _requests.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
+            next = MonoTime.Min(next, _tenures.NextDeadline);
             return MonoTime.Min(next, MonoTime.Min(_waits.NextDeadline, _shutdown.NextDeadline));
         }
     }
@@ -252,6 +255,10 @@ public sealed class ServerNode
                 break;
             case ServerInputKind.StopRequested:
                 _shutdown.Begin(now);
+                _tenures.Stop();
+                break;
+            case ServerInputKind.TenureWanted:
+                _tenures.Add((ITenureHolder)input.Body!);
                 break;
             case ServerInputKind.Refused:
                 _members.NoteRefusedConnection(new ServerAddress((string)input.Body!), now);
@@ -376,7 +383,7 @@ public sealed class ServerNode
             _changes.Report(now);
             isSettling = _requests.SettleLostWrites(now);
         }
-        while (!_self.IsFailed && (Lead(now) || isSettling));
+        while (!_self.IsFailed && (Lead(now) || _tenures.Advance(now) || isSettling));
 
         _snapshots.DoWhatIsDue(now);
         _log.Flush();
@@ -397,6 +404,7 @@ public sealed class ServerNode
         }
 
         _reads.Confirm(ready.Reads);
+        _tenures.Confirm(ready.Reads);
 
         // The output has been read, so the consensus may be called again.
         _outbox.ReportUnreachable(now);

@@ -27,6 +27,9 @@ public sealed record LocalClusterOptions
     /// </summary>
     public Func<string, IStateMachine>? StateMachine { get; init; }
 
+    /// <summary>Runs on the leader, like <see cref="ILeaderJob.RunAsync"/>; <see langword="null"/>: nothing.</summary>
+    public Func<Tenure, CancellationToken, Task>? LeaderJob { get; init; }
+
     /// <summary>Where time comes from; <see langword="null"/>: the system.</summary>
     public TimeProvider? Time { get; init; }
 

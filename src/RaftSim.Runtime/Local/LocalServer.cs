@@ -16,6 +16,7 @@ public sealed partial class LocalServer : IOperator
     private readonly ScratchFolder _scratch = new();
     private OpenTransport? _opened;
     private ServerHost? _host;
+    private Task _job = Task.CompletedTask;
 
     internal LocalServer(
         LocalClusterOptions cluster,
@@ -89,6 +90,7 @@ public sealed partial class LocalServer : IOperator
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
         _ = WatchAsync(host);
+        _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;
     }
 
     /// <summary>
@@ -142,6 +144,13 @@ public sealed partial class LocalServer : IOperator
             _opened = null;
             await opened.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    // The job of the last incarnation may not have returned yet.
+    private static async Task RunAfterAsync(Task last, ServerHost host, Func<Tenure, CancellationToken, Task> job)
+    {
+        await last.ConfigureAwait(false);
+        await host.RunLeaderJobAsync(job).ConfigureAwait(false);
     }
 
     private async Task WatchAsync(ServerHost host)

@@ -1,0 +1,23 @@
+namespace RaftSim.Runtime;
+
+// Jobs that run only while this server leads.
+public sealed partial class ServerHost
+{
+    /// <summary>
+    /// Runs a job whenever this server leads, like <see cref="ILeaderJob.RunAsync"/>. Completes when the server has stopped or
+    /// the token is cancelled, and the last run has returned. It may be called before <see cref="StartAsync"/>.
+    /// </summary>
+    /// <param name="job">The job.</param>
+    /// <param name="cancellationToken">Ends the present run, and prevents further ones.</param>
+    public async Task RunLeaderJobAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task runs = new LeaderJobRunner(this, _inbox, _clock, _time, _logger).RunAsync(job, stopping.Token);
+
+        // A server that could not start has no loop.
+        await Task.WhenAny(runs, _loopEnded.Task, Completion).ConfigureAwait(false);
+        await stopping.CancelAsync().ConfigureAwait(false);
+        await runs.ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,68 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+
+namespace RaftSim.Runtime;
+
+/// <summary>Adds work that runs only while the server of <c>AddRaftServer</c> leads.</summary>
+public static class LeaderJobExtensions
+{
+    /// <summary>Adds a job. Each run creates it in a scope of its own, unless the program has registered it otherwise.</summary>
+    /// <typeparam name="TJob">The job.</typeparam>
+    /// <param name="services">The program's services.</param>
+    public static IServiceCollection AddLeaderJob<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(this IServiceCollection services)
+        where TJob : class, ILeaderJob
+    {
+        ArgumentNullException.ThrowIfNull(services);
+
+        // A second copy would run beside the first.
+        Added added = new(typeof(TJob));
+        if (services.Any(service => !service.IsKeyedService && added.Equals(service.ImplementationInstance)))
+        {
+            return services;
+        }
+
+        services.AddSingleton(added).TryAddScoped<TJob>();
+        return Add(services, static provider => async (tenure, token) =>
+        {
+            AsyncServiceScope scope = provider.CreateAsyncScope();
+            await using var disposal = scope.ConfigureAwait(false);
+            await scope.ServiceProvider.GetRequiredService<TJob>().RunAsync(tenure, token).ConfigureAwait(false);
+        });
+    }
+
+    /// <summary>Adds a job, which is called like <see cref="ILeaderJob.RunAsync"/>.</summary>
+    /// <param name="services">The program's services.</param>
+    /// <param name="job">The job.</param>
+    public static IServiceCollection AddLeaderJob(this IServiceCollection services, Func<Tenure, CancellationToken, Task> job)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(job);
+        return Add(services, _ => job);
+    }
+
+    private static IServiceCollection Add(
+        IServiceCollection services, Func<IServiceProvider, Func<Tenure, CancellationToken, Task>> job) =>
+        services.AddSingleton<IHostedService>(provider => new Service(
+            provider.GetService<ServerHost>() ?? throw new InvalidOperationException("AddLeaderJob needs AddRaftServer"),
+            job(provider)));
+
+    private sealed record Added(Type Job);
+
+    private sealed class Service(ServerHost server, Func<Tenure, CancellationToken, Task> job)
+        : BackgroundService, IHostedLifecycleService
+    {
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        // The job returns before the server hands over its leadership, in whatever order the two were added.
+        public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => server.RunLeaderJobAsync(job, stoppingToken);
+    }
+}

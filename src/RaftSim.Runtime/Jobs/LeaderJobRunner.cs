@@ -1,0 +1,111 @@
+using Microsoft.Extensions.Logging;
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>Runs a job in one tenure after the other. It asks for the next one only when the last run has returned.</summary>
+/// <param name="server">The server.</param>
+/// <param name="inbox">Its inbox.</param>
+/// <param name="clock">Its clock.</param>
+/// <param name="time">The source of that clock.</param>
+/// <param name="logger">Gets the beginnings, ends and failures of runs.</param>
+internal sealed partial class LeaderJobRunner(
+    IOperator server, Inbox inbox, MonotonicClock clock, TimeProvider time, ILogger logger)
+{
+    private static readonly TimeSpan _pauseMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(30);
+
+    // How long a run may take to return after its tenure before that is worth a warning.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+
+    /// <summary>Runs the job until the token is cancelled and the last run has returned.</summary>
+    public async Task RunAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
+    {
+        TimeSpan pause = _pauseMin;
+        while (!stopping.IsCancellationRequested)
+        {
+            if (await RunOnceAsync(job, stopping).ConfigureAwait(false) is { } failedAfter)
+            {
+                pause = failedAfter > _pauseMax ? _pauseMin : pause;
+                await Task.Delay(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                pause = pause * 2 < _pauseMax ? pause * 2 : _pauseMax;
+            }
+            else
+            {
+                pause = _pauseMin;
+            }
+        }
+    }
+
+    // Returns how long the run took if it has failed.
+    private async Task<TimeSpan?> RunOnceAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
+    {
+        TenureHolder holder = new(clock, time, e => Failed(logger, server.Name, e));
+        await using var ending = holder.ConfigureAwait(false);
+        await using var stop = stopping.Register(holder.End).ConfigureAwait(false);
+        Task ended = Task.Delay(Timeout.InfiniteTimeSpan, time, holder.Token);
+
+        // If the inbox is closed, the server has stopped, and the token follows.
+        inbox.TryPost(ServerInput.TenureWanted(holder));
+        await Task.WhenAny(holder.Begun, ended).ConfigureAwait(false);
+        if (!holder.IsCurrent())
+        {
+            return null;
+        }
+
+        Tenure tenure = new(holder, await holder.Begun.ConfigureAwait(false), server);
+        Began(logger, server.Name, tenure.FencingNumber);
+        long beganAt = time.GetTimestamp();
+        Task<bool> run = Task.Run(() => TryRunAsync(job, tenure, holder.Token), CancellationToken.None);
+        if (await Task.WhenAny(run, ended).ConfigureAwait(false) == ended)
+        {
+            await ((Task)run).WaitAsync(_patience, time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!run.IsCompleted)
+            {
+                Lingers(logger, server.Name, tenure.FencingNumber, _patience.TotalSeconds);
+            }
+        }
+
+        if (!await run.ConfigureAwait(false))
+        {
+            return time.GetElapsedTime(beganAt);
+        }
+
+        await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Ended(logger, server.Name, tenure.FencingNumber);
+        return null;
+    }
+
+    private async Task<bool> TryRunAsync(Func<Tenure, CancellationToken, Task> job, Tenure tenure, CancellationToken token)
+    {
+        try
+        {
+            await job(tenure, token).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is OperationCanceledException or RaftRequestException && token.IsCancellationRequested)
+        {
+            // These are the usual ways in which a job notices the end of its tenure.
+            return true;
+        }
+        catch (Exception e)
+        {
+            Failed(logger, server.Name, e);
+            return false;
+        }
+    }
+
+    [LoggerMessage(40, LogLevel.Information, "{Server} starts a leader's job with the fencing number {FencingNumber}")]
+    private static partial void Began(ILogger logger, string server, ulong fencingNumber);
+
+    [LoggerMessage(41, LogLevel.Information, "{Server} has ended the leader's job with the fencing number {FencingNumber}")]
+    private static partial void Ended(ILogger logger, string server, ulong fencingNumber);
+
+    [LoggerMessage(42, LogLevel.Error, "A leader's job on {Server} has failed")]
+    private static partial void Failed(ILogger logger, string server, Exception exception);
+
+    [LoggerMessage(43, LogLevel.Warning,
+        "The leader's job on {Server} with the fencing number {FencingNumber} still runs {Seconds} s after it was cancelled")]
+    private static partial void Lingers(ILogger logger, string server, ulong fencingNumber, double seconds);
+}

@@ -1,0 +1,226 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests a leader's job on real servers.</summary>
+public sealed class LeaderJobTests
+{
+    private readonly Channel<Run> _runs = Channel.CreateUnbounded<Run>();
+
+    // Goal: however a leader is lost, its job is cancelled, and one starts elsewhere with a higher number and all earlier writes.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_job_follows_the_leadership(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine, 3);
+        Run run = await NextAsync();
+        long sum = 0;
+        await LoseAsync(server => server.PauseAsync(), server => server.Resume());
+        await LoseAsync(server => Task.Run(server.CutOff), server => server.Reconnect());
+        await LoseAsync(server => server.RequestAsync(new TransferLeadershipRequest(null, null)), _ => { });
+        await LoseAsync(server => server.KillAsync(), _ => { });
+
+        async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> mend)
+        {
+            sum = SumMachine.SumOf(await Quick.UntilAsync(
+                cluster, async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
+
+            // On a busy machine, the job may have moved without a fault.
+            while (!run.Tenure.IsCurrent)
+            {
+                run = await NextAsync();
+            }
+
+            Run lost = run;
+            await fault(ServerOf(lost)).WaitAsync(Quick.SafetyNet);
+            await lost.Cancelled.WaitAsync(Quick.SafetyNet);
+            run = await NextAsync();
+            Assert.False(lost.Tenure.IsCurrent);
+            Assert.True(run.Tenure.FencingNumber > lost.Tenure.FencingNumber);
+            Assert.True(run.Sum >= sum, $"{run.Sum} of {sum} applied");
+            mend(ServerOf(lost));
+        }
+
+        LocalServer ServerOf(Run of) => cluster.Servers.Single(server => server.Name == of.Tenure.Server);
+    }
+
+    // Goal: a restore into a new cluster ends its job, and the next one sees the restored state and continues above the old
+    // cluster's numbers.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Numbers_continue_after_a_restore_into_a_new_cluster(string engine)
+    {
+        using MemoryStream archive = new();
+        Run last;
+        await using (LocalCluster old = await StartAsync(engine, 1))
+        {
+            Run first = await NextAsync();
+            await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => first.Tenure.Raft.ApplyAsync(SumMachine.Add(1).Payload)));
+            await old.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
+            await old.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+            last = await NextAsync(static run => run.Sum == 50);
+            Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
+        }
+
+        await using LocalCluster cluster = await StartAsync(engine, 1);
+        Run empty = await NextAsync(static run => run.Sum == 0);
+        await RestoreAsync(cluster.Servers[0], archive);
+        Run restored = await NextAsync(static run => run.Sum == 50);
+        Assert.False(empty.Tenure.IsCurrent);
+        Assert.InRange(last.Tenure.FencingNumber, empty.Tenure.FencingNumber + 1, restored.Tenure.FencingNumber - 1);
+    }
+
+    // Goal: a class gets its services and a scope for each run. After an exception it runs again with a higher number, while
+    // another job goes on. Both have returned before the server stops, although they were added before it.
+    [Fact]
+    public async Task A_host_runs_classes_and_lambdas()
+    {
+        ListeningLogger log = new();
+        Channel<string> steps = Channel.CreateUnbounded<string>();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<ILoggerFactory>(new OneLogger(log)).AddSingleton(steps.Writer).AddSingleton(_runs.Writer);
+        builder.Services.AddLeaderJob<FailsFirst>().AddLeaderJob<FailsFirst>().AddSingleton(new TaskCompletionSource<ulong>());
+        builder.Services.AddLeaderJob(async (tenure, token) =>
+        {
+            await RecordAsync(tenure, token);
+            await tenure.Raft.QueryAsync("sum"u8.ToArray(), CancellationToken.None);
+            steps.Writer.TryWrite("server answered");
+        });
+        builder.Services.AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
+        {
+            options.Name = "s1";
+            options.ElectionTimeout = Duration.Seconds(60);
+        });
+        using IHost host = builder.Build();
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        Run[] runs = [await NextAsync(), await NextAsync()];
+        ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task;
+        Assert.All(runs, static run => Assert.True(run.Tenure.IsCurrent));
+        Assert.True(runs.Max(static run => run.Tenure.FencingNumber) > failed);
+
+        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        steps.Writer.Complete();
+        string[] all = await steps.Reader.ReadAllAsync().ToArrayAsync();
+        Assert.Equal(["disposed", "disposed", "server answered"], all.Order(StringComparer.Ordinal));
+        Assert.Single(log.Lines, static line => line.StartsWith("Error", StringComparison.Ordinal));
+    }
+
+    // Goal: a job that has returned waits for the next tenure, and the next run waits for one that ignores its token, while
+    // other jobs have long started again.
+    [Fact]
+    public async Task Runs_neither_repeat_nor_overlap()
+    {
+        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.ElectionTimeout = Duration.Seconds(60));
+        TaskCompletionSource released = new();
+        Channel<Tenure> stubborn = Channel.CreateUnbounded<Tenure>();
+        Channel<Tenure> brief = Channel.CreateUnbounded<Tenure>();
+        Task jobs = Task.WhenAll(
+            server.RunLeaderJobAsync((tenure, _) => stubborn.Writer.TryWrite(tenure) ? released.Task : Task.CompletedTask),
+            server.RunLeaderJobAsync((tenure, token) => brief.Writer.WriteAsync(tenure, token).AsTask()));
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await stubborn.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        Tenure done = await brief.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(SumMachine.Add(1));
+        Assert.True(done.IsCurrent && !brief.Reader.TryPeek(out _));
+
+        // A restore ends all tenures.
+        using MemoryStream archive = new();
+        Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
+        await RestoreAsync(server, archive);
+        Tenure again = await brief.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(SumMachine.Add(1));
+        Assert.False(stubborn.Reader.TryPeek(out _));
+        released.SetResult();
+        Assert.True((await stubborn.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet)).FencingNumber > again.FencingNumber);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await jobs.WaitAsync(Quick.SafetyNet);
+    }
+
+    // Goal: right after a pause, before any timer or the server has run, the tenure knows that it is over, and stays so.
+    [Fact]
+    public async Task A_pause_is_noticed_without_a_timer()
+    {
+        FrozenTimers time = new();
+        await using TenureHolder holder = new(new MonotonicClock(time), time, static e => Assert.Fail(e.Message));
+        holder.Begin(7, new MonoTime(1_000));
+        Assert.True(holder.IsCurrent());
+        time.Nanos = 1_000;
+        Assert.False(holder.IsCurrent());
+        holder.Extend(new MonoTime(2_000));
+        Assert.True(holder.Token.IsCancellationRequested && !holder.IsCurrent());
+    }
+
+    private static async Task RestoreAsync(IOperator server, MemoryStream archive)
+    {
+        using MemoryStream state = new();
+        archive.Position = 0;
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+        Assert.Null(await OperatorSnapshot.RestoreAsync(server, meta, state, default));
+    }
+
+    private static async Task RecordAsync(ChannelWriter<Run> runs, Tenure tenure, CancellationToken token)
+    {
+        TaskCompletionSource cancelled = new();
+        await using CancellationTokenRegistration registration = token.Register(cancelled.SetResult);
+        ReadOnlyMemory<byte> sum = await tenure.Raft.QueryStaleAsync("sum"u8.ToArray(), token);
+        runs.TryWrite(new Run(tenure, BitConverter.ToInt64(sum.Span), cancelled.Task));
+        await cancelled.Task;
+    }
+
+    private Task RecordAsync(Tenure tenure, CancellationToken token) => RecordAsync(_runs.Writer, tenure, token);
+
+    private Task<Run> NextAsync(Func<Run, bool>? isWished = null) =>
+        _runs.Reader.ReadAllAsync().FirstAsync(isWished ?? (_ => true)).AsTask().WaitAsync(Quick.SafetyNet);
+
+    private async Task<LocalCluster> StartAsync(string engine, int servers)
+    {
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            Servers = servers,
+            StateMachine = _ => new SumMachine(),
+            LeaderJob = RecordAsync,
+            Configure = options => options.Engine = Engines.Of(engine),
+        });
+        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        return cluster;
+    }
+
+    private sealed record Run(Tenure Tenure, long Sum, Task Cancelled);
+
+    private sealed class FailsFirst(ChannelWriter<Run> runs, ChannelWriter<string> steps, TaskCompletionSource<ulong> failed)
+        : ILeaderJob, IDisposable
+    {
+        public Task RunAsync(Tenure tenure, CancellationToken cancellationToken) => failed.TrySetResult(tenure.FencingNumber)
+            ? throw new InvalidOperationException("the first run fails")
+            : RecordAsync(runs, tenure, cancellationToken);
+
+        public void Dispose() => steps.TryWrite("disposed");
+    }
+
+    private sealed class OneLogger(ILogger logger) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) => logger;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose() { }
+    }
+
+    private sealed class FrozenTimers : TimeProvider
+    {
+        public long Nanos { get; set; }
+
+        public override long TimestampFrequency => 1_000_000_000;
+
+        public override long GetTimestamp() => Nanos;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(static _ => { }, null, dueTime, period);
+    }
+}
