@@ -38,6 +38,7 @@ public sealed class ServerNode
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
+    private readonly FollowerReads _followerReads;
     private readonly RequestRouter _requests;
     private readonly Waits _waits;
 
@@ -106,10 +107,12 @@ public sealed class ServerNode
 
         _reads = new Reads(_self, identities, callers.Pending);
         _queries = new Queries(identities, callers, _applier, apply);
+        _followerReads = new FollowerReads(_self, identities, _members, _outbox, callers.Pending, _applier, _queries);
         RequestTable table = new(
             _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
         _requests = new RequestRouter(
-            _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table);
+            _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table,
+            _followerReads);
         _waits = new Waits(_self, _events, _applier);
         _log.Open();
     }
@@ -157,6 +160,7 @@ public sealed class ServerNode
             }
 
             MonoTime next = MonoTime.Min(_self.Raft.NextDeadline, _requests.NextDeadline);
+            next = MonoTime.Min(next, _followerReads.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
             next = MonoTime.Min(next, _tenures.NextDeadline);
@@ -385,6 +389,7 @@ public sealed class ServerNode
         }
         while (!_self.IsFailed && (Lead(now) || _tenures.Advance(now) || isSettling));
 
+        _followerReads.Advance(now);
         _snapshots.DoWhatIsDue(now);
         _log.Flush();
         HandleLogEvents(now);

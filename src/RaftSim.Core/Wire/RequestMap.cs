@@ -29,8 +29,10 @@ internal static class RequestMap
             }),
         Request<QueryRequest>(
             RequestCase.Query,
-            (query, wire) => wire.Query = new() { Query = Wrap(query.Query), Stale = query.Stale },
-            wire => new(Short(wire.Query.Query), wire.Query.Stale)),
+            (query, wire) => wire.Query =
+                new() { Query = Wrap(query.Query), Stale = query.Stale, TakesReadIndex = query.TakesReadIndex },
+            wire => new(Short(wire.Query.Query), wire.Query.Stale) { TakesReadIndex = wire.Query.TakesReadIndex }),
+        Request<ReadIndexRequest>(RequestCase.ReadIndex, (_, wire) => wire.ReadIndex = new(), _ => new()),
         Request<OpenSessionRequest>(
             RequestCase.OpenSession,
             (open, wire) => wire.OpenSession = new() { Lifetime = open.Lifetime.Nanos },
@@ -95,6 +97,10 @@ internal static class RequestMap
             ReplyCase.Queried,
             (answer, wire) => wire.Queried = new() { Index = answer.Index.Value, Result = Wrap(answer.Result) },
             wire => new(new(wire.Queried.Index), wire.Queried.Result.Memory)),
+        Reply<ReadIndexReply>(
+            ReplyCase.ReadIndex,
+            (read, wire) => wire.ReadIndex = new() { Index = read.Index.Value },
+            wire => new(new LogIndex(wire.ReadIndex.Index))),
         Reply<ErrorReply>(
             ReplyCase.Error,
             (error, wire) => wire.Error =

@@ -90,7 +90,21 @@ public sealed class WireRoundTripTests
             typeof(GetAgentRequest), typeof(AgentReply), typeof(JoinRequest), typeof(JoinReply), typeof(LeaveRequest),
             typeof(WatchRequest), typeof(WaitForIndexRequest), typeof(WatchReply),
         ];
-        Assert.Empty(all.Except(seen).Except(neverSent));
+        Assert.Empty(all.Except(seen).Except(neverSent).Except([typeof(ReadIndexRequest), typeof(ReadIndexReply)]));
+    }
+
+    // Goal: the messages for read indexes survive the wire. They are internal, so the shared samples cannot contain them.
+    [Fact]
+    public void Read_indexes_survive_the_wire()
+    {
+        CommandId id = new(new("s1"), 2, 3);
+        Assert.IsType<ReadIndexRequest>(Sent(new ReadIndexRequest()));
+        Assert.True(Assert.IsType<QueryRequest>(Sent(new QueryRequest(default) { TakesReadIndex = true })).TakesReadIndex);
+        ForwardedReply reply = new(id, new ReadIndexReply(new(7))) { Term = new(4) };
+        Assert.Equal(reply, RequestMap.From(RequestMap.To(reply)));
+
+        ServerRequest Sent(ServerRequest request) =>
+            RequestMap.From(RequestMap.To(new ForwardedRequest(id, request) { Term = new(4) })).Request;
     }
 
     // Goal: decoding does not copy payloads. Otherwise a log of large entries would be copied twice.

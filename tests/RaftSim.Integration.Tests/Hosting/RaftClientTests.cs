@@ -82,11 +82,12 @@ public sealed class RaftClientTests
     }
 
     // Goal: an answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
+    // Only the follower of an older leader forwards queries.
     [Fact]
-    public async Task A_large_answer_is_given_by_the_leader_only()
+    public async Task A_large_answer_is_not_forwarded()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            hub: new LoopbackHub { EncodesMessages = true }, stateMachine: _ => new Verbose());
+            stateMachine: _ => new Verbose(), configure: QueryPlaceTests.AmongOlderServers(new() { EncodesMessages = true }));
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         ReadOnlyMemory<byte> answer = await new RaftClient(leader).QueryAsync(_question).WaitAsync(Quick.SafetyNet);
         Assert.Equal(Limits.MessageBytesMax, answer.Length);

@@ -16,25 +16,26 @@ public sealed class SlowAnswerTests
     {
         SimWorld world = Patient(seed: 25);
         int leader = world.AwaitLeader();
-        Slow(world, leader, Duration.Seconds(12));
-        SimRequest query = world.Request(asksLeader ? leader : world.Next(leader), new QueryRequest(new byte[] { 1 }));
+        int asked = asksLeader ? leader : world.Next(leader);
+        Slow(world, asked, Duration.Seconds(12));
+        SimRequest query = world.Request(asked, new QueryRequest(new byte[] { 1 }));
         world.Await(() => query.IsOver, "an answer");
         Assert.IsType<QueryReply>(query.Reply);
         Assert.True(query.AnsweredAt > query.AskedAt + _holdTime);
     }
 
-    // Goal: if the leader changes while it works on a slow query, the next leader answers it.
+    // Goal: a slow query is answered although the leader changes meanwhile.
     [Fact]
     public void A_slow_query_survives_a_change_of_leader()
     {
         SimWorld world = Patient(seed: 26);
         int old = world.AwaitLeader();
-        Slow(world, old, Duration.Seconds(60));
+        Slow(world, world.Next(old), Duration.Seconds(400));
         SimRequest query = world.Request(world.Next(old), new QueryRequest(new byte[] { 1 }));
         world.RunFor(_holdTime * 2);
         Assert.False(query.IsOver);
         world.Kill(old);
-        world.Await(() => query.IsOver, "an answer");
+        Assert.True(world.RunUntil(() => query.IsOver, Duration.Seconds(500)));
         Assert.IsType<QueryReply>(query.Reply);
     }
 
@@ -48,7 +49,7 @@ public sealed class SlowAnswerTests
         SimWorld world = new(seed: 27);
         int leader = world.AwaitLeader();
         int follower = world.Next(leader);
-        Slow(world, leader, Duration.Seconds(60));
+        Slow(world, asksLeader ? leader : follower, Duration.Seconds(6_000));
         if (!isHeard)
         {
             world.Block(follower, leader);

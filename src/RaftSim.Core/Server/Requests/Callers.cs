@@ -8,7 +8,7 @@ internal sealed class Callers(Reporter events, ServerOutbox outbox, Departure de
     /// machine.
     /// </summary>
     public static ReadOnlySpan<PendingStage> UnderWay =>
-        [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring];
+        [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring, PendingStage.CatchingUp];
 
     /// <summary>The answer when no leader was found. The text is Nomad's.</summary>
     public static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, "No cluster leader");

@@ -20,6 +20,9 @@ internal enum PendingStage
 
     /// <summary>The request is the current transfer of leadership.</summary>
     Transferring,
+
+    /// <summary>The request is a query on a follower, and waits until that server has its read index.</summary>
+    CatchingUp,
 }
 
 /// <summary>The server that forwarded a request, and the term in which it considered this server the leader.</summary>
@@ -65,7 +68,8 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     public Term Term { get; set; }
 
     /// <summary>
-    /// The index of the request's entry in the log; for a query, the index of the last entry applied before it.
+    /// The index of the request's entry in the log; for a read, its read index; for a query that was passed to the state
+    /// machine, the index of the last entry applied before it.
     /// </summary>
     public LogIndex Index { get; set; }
 

@@ -5,7 +5,7 @@ internal sealed class PendingRequests
 {
     private readonly Lookup<CommandId, PendingRequest> _all = new();
     private readonly Lookup<LogIndex, PendingRequest> _proposed = new();
-    private readonly OrderedRequests[] _stages = [new(), new(), new(), new(), new(), new()];
+    private readonly OrderedRequests[] _stages = [new(), new(), new(), new(), new(), new(), new()];
     private readonly List<PendingRequest> _buffer = [];
 
     /// <summary>The number of requests.</summary>

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 internal sealed class Reads(ThisServer self, Identities identities, PendingRequests requests)
 {
     private readonly SortedDictionary<ulong, PendingRequest> _reads = [];
-    private readonly Queue<ulong> _confirmed = new();
+    private readonly Queue<ReadReady> _confirmed = new();
 
     /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
     public void Begin(PendingRequest pending, MonoTime now)
@@ -18,6 +18,11 @@ internal sealed class Reads(ThisServer self, Identities identities, PendingReque
         {
             requests.MarkUnderWay(pending, PendingStage.Reading);
             _reads.Add(number, pending);
+            if (pending is { Request: ReadIndexRequest or QueryRequest { TakesReadIndex: true }, ForwardedBy: { } follower })
+            {
+                // Its queries wait until it knows that the index is committed.
+                self.BuiltIn?.AnnounceCommit(follower.Id);
+            }
         }
         else
         {
@@ -31,17 +36,18 @@ internal sealed class Reads(ThisServer self, Identities identities, PendingReque
     {
         foreach (ref readonly ReadReady read in reads)
         {
-            _confirmed.Enqueue(read.Context);
+            _confirmed.Enqueue(read);
         }
     }
 
     /// <summary>Returns the next confirmed read that is still awaited; <see langword="null"/> after the last one.</summary>
     public PendingRequest? NextConfirmed()
     {
-        while (_confirmed.TryDequeue(out ulong number))
+        while (_confirmed.TryDequeue(out ReadReady read))
         {
-            if (_reads.Remove(number, out PendingRequest? pending) && pending.Stage == PendingStage.Reading)
+            if (_reads.Remove(read.Context, out PendingRequest? pending) && pending.Stage == PendingStage.Reading)
             {
+                pending.Index = read.Index;
                 return pending;
             }
         }

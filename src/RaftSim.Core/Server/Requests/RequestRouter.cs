@@ -9,7 +9,8 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class RequestRouter(
     ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure,
-    DurableLog log, Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table)
+    DurableLog log, Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table,
+    FollowerReads followerReads)
 {
     private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
     private static readonly Duration _answerCheck = Duration.Milliseconds(250);
@@ -81,12 +82,22 @@ internal sealed class RequestRouter(
     /// <summary>Handles the leader's answer to a forwarded request.</summary>
     public void HandleReply(ForwardedReply message, MonoTime now)
     {
-        if (callers.Pending.Find(message.Command) is not { Stage: PendingStage.Forwarded } pending
-            || pending.Term != message.Term)
+        if (followerReads.QueriesFor(message) is { } queries)
         {
-            return;
+            foreach (PendingRequest query in queries)
+            {
+                HandleReply(query, message, now);
+            }
         }
+        else if (callers.Pending.Find(message.Command) is { Stage: PendingStage.Forwarded } pending
+            && pending.Term == message.Term)
+        {
+            HandleReply(pending, message, now);
+        }
+    }
 
+    private void HandleReply(PendingRequest pending, ForwardedReply message, MonoTime now)
+    {
         // For a write that is sent only once, the leader's answer is conclusive, whatever a snapshot has hidden meanwhile.
         pending.MayBeDone &= pending.Request.IsRepeatable;
         switch (message.Reply)
@@ -107,6 +118,9 @@ internal sealed class RequestRouter(
                 break;
             case ErrorReply error:
                 callers.Complete(pending, error with { Forwarded = true });
+                break;
+            case ReadIndexReply read:
+                followerReads.Await(pending, read.Index);
                 break;
             default:
                 callers.Complete(pending, message.Reply);
@@ -136,8 +150,13 @@ internal sealed class RequestRouter(
             {
                 if (IsLate(pending, now))
                 {
-                    bool isQuery = stage == PendingStage.Querying;
-                    callers.Complete(pending, isQuery ? NoAnswer("state machine") : OutcomeOf(pending, now));
+                    callers.Complete(pending, stage switch
+                    {
+                        PendingStage.Querying => NoAnswer("state machine"),
+                        PendingStage.CatchingUp => new ErrorReply(ServerErrorKind.NoLeader,
+                            $"{self.Options.Name} has not caught up with the leader within {self.Options.RequestTimeout}"),
+                        _ => OutcomeOf(pending, now),
+                    });
                 }
             }
         }
@@ -253,9 +272,9 @@ internal sealed class RequestRouter(
         {
             callers.Complete(pending, objection);
         }
-        else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending))
+        else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending) && !followerReads.TryBegin(pending, now))
         {
-            ForwardedRequest forwarded = new(pending.Command, pending.Request) { Term = raft.Term };
+            ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(pending.Request)) { Term = raft.Term };
             if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
                 callers.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);

@@ -92,6 +92,9 @@ internal sealed class RequestTable(
         ClusterState state = applier.State;
         switch (pending.Request)
         {
+            case ReadIndexRequest or QueryRequest { TakesReadIndex: true }:
+                callers.Complete(pending, new ReadIndexReply(pending.Index));
+                break;
             case QueryRequest query:
                 queries.Begin(pending, query.Query);
                 break;

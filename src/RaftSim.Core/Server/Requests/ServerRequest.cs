@@ -218,6 +218,9 @@ public sealed record TransferLeadershipRequest(string? Id, string? Address) : Se
 /// </param>
 public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false) : ServerRequest
 {
+    /// <summary>Whether the follower that has forwarded the query prefers a read index to the answer.</summary>
+    internal bool TakesReadIndex { get; init; }
+
     /// <inheritdoc/>
     public override bool IsWrite => false;
 

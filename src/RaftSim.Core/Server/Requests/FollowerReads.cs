@@ -1,0 +1,129 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Lets a follower answer linearizable queries from its own state machine (dissertation §6.4). It asks the leader for a read
+/// index, and passes the queries on when it has that index. They count as forwarded until the index arrives, so
+/// <see cref="RequestRouter"/> repeats and ends them like any other read.
+/// </summary>
+internal sealed class FollowerReads(
+    ThisServer self, Identities identities, MemberDirectory members, ServerOutbox outbox, PendingRequests requests,
+    Applier applier, Queries queries)
+{
+    private static readonly ReadIndexRequest _request = new();
+
+    // Queries gather while a request is unanswered, but only this long: the leader may be far away, or the message lost.
+    private static readonly Duration _gatherMax = Duration.Milliseconds(10);
+
+    private CommandId _latest;
+    private MonoTime _gatherUntil;
+    private bool _isRequestDue;
+
+    // The lowest index that a query waits for.
+    private LogIndex? _awaited;
+
+    /// <summary>When <see cref="Advance"/> is due.</summary>
+    public MonoTime NextDeadline => _isRequestDue ? _gatherUntil : MonoTime.Never;
+
+    private bool HasCapableLeader => self.Raft is { Role: not RaftRole.Leader, Leader: { IsNone: false } leader }
+        && members.FindLeader(leader)?.Announcement?.CommandLevel >= _request.Level;
+
+    /// <summary>
+    /// Returns what to forward for a request that <see cref="TryBegin"/> has not taken. A leader whose version is not known yet
+    /// answers such a query with a read index if it can.
+    /// </summary>
+    public static ServerRequest ForLeader(ServerRequest request) =>
+        request is QueryRequest query ? query with { TakesReadIndex = true } : request;
+
+    /// <summary>Takes over a query. Returns false for other requests, and if the leader may not know read indexes.</summary>
+    public bool TryBegin(PendingRequest pending, MonoTime now)
+    {
+        if (pending.Request is not QueryRequest || !HasCapableLeader)
+        {
+            return false;
+        }
+
+        requests.MarkForwarded(pending, self.Raft.Leader, self.Raft.Term, now);
+        _isRequestDue = true;
+        return true;
+    }
+
+    /// <summary>
+    /// Returns the queries that share a reply of the leader; <see langword="null"/> if the reply is for another request. An
+    /// error counts only for the latest request, because that one also covers the queries of all earlier ones.
+    /// </summary>
+    public List<PendingRequest>? QueriesFor(ForwardedReply message)
+    {
+        if (message.Command == _latest)
+        {
+            _gatherUntil = default;
+        }
+        else if (message.Reply is not ReadIndexReply)
+        {
+            return null;
+        }
+
+        return QueriesBefore(message.Command);
+    }
+
+    /// <summary>Lets a query wait until this server has its read index.</summary>
+    public void Await(PendingRequest pending, LogIndex index)
+    {
+        requests.MarkUnderWay(pending, PendingStage.CatchingUp);
+        pending.Index = index;
+        NoteAwaited(index);
+    }
+
+    /// <summary>Passes on the queries whose index this server has reached, and requests an index for the new ones.</summary>
+    public void Advance(MonoTime now)
+    {
+        if (_awaited <= applier.Submitted)
+        {
+            PassOn();
+        }
+
+        if (now >= NextDeadline)
+        {
+            _isRequestDue = false;
+            RequestIndex(now);
+        }
+    }
+
+    private void PassOn()
+    {
+        _awaited = null;
+        foreach (PendingRequest pending in requests.Of(PendingStage.CatchingUp))
+        {
+            if (pending.Index <= applier.Submitted)
+            {
+                queries.Begin(pending, ((QueryRequest)pending.Request).Query);
+            }
+            else
+            {
+                NoteAwaited(pending.Index);
+            }
+        }
+    }
+
+    private void RequestIndex(MonoTime now)
+    {
+        _latest = identities.NextCommand(self.Id);
+        ForwardedRequest forwarded = new(_latest, _request) { Term = self.Raft.Term };
+        if (HasCapableLeader && outbox.SendToLeader(self.Raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
+        {
+            _gatherUntil = now + _gatherMax;
+            return;
+        }
+
+        QueriesBefore(_latest).ForEach(requests.MarkWaiting);
+    }
+
+    // A read index is valid for the queries that came before it was requested, whichever leader gave it. A later query may
+    // follow a write that the index does not cover. One counter numbers both, so the identities give their order.
+    private List<PendingRequest> QueriesBefore(CommandId request) => requests.Of(PendingStage.Forwarded).FindAll(pending =>
+        pending.Request is QueryRequest && pending.Command.Incarnation == request.Incarnation
+        && pending.Command.Sequence <= request.Sequence);
+
+    private void NoteAwaited(LogIndex index) => _awaited = _awaited < index ? _awaited : index;
+}

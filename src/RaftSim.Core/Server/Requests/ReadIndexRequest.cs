@@ -1,0 +1,15 @@
+namespace RaftSim.Server;
+
+/// <summary>Asks the leader how far a follower must apply the log for a query. Answer: <see cref="ReadIndexReply"/>.</summary>
+internal sealed record ReadIndexRequest : ServerRequest
+{
+    /// <inheritdoc/>
+    public override bool IsWrite => false;
+
+    /// <inheritdoc/>
+    internal override int Level => ClusterCommand.ClockLevel;
+}
+
+/// <summary>A read index that a majority has confirmed.</summary>
+/// <param name="Index">An index in the log. It covers everything that was committed when the request was sent.</param>
+internal sealed record ReadIndexReply(LogIndex Index) : ServerReply;

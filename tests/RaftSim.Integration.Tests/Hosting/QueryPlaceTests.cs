@@ -1,0 +1,79 @@
+using System.Buffers;
+using System.Text;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests which server answers a linearizable query.</summary>
+public sealed class QueryPlaceTests
+{
+    // Goal: each server answers from its own state machine, and sees the write that the leader has just acknowledged.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_server_that_was_asked_answers(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: name => new Signer(name), engine: engine);
+        await using ClientSession session = await ClientSession.OpenAsync([.. cluster.Servers]).WaitAsync(Quick.SafetyNet);
+        int count = 0;
+        foreach (LocalServer server in cluster.Servers)
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
+                Assert.Equal($"{server.Name} {++count}", await AskAsync(server));
+            }
+        }
+    }
+
+    // Goal: an older leader gives no read index, so its followers forward their queries.
+    [Fact]
+    public async Task An_older_leader_answers_for_its_followers()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: name => new Signer(name), configure: AmongOlderServers(new()));
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal($"{leader.Name} 0", await AskAsync(cluster.Servers.First(server => server != leader)));
+    }
+
+    // Goal: a follower that does not know yet what its leader can do still answers, if the leader gives read indexes.
+    [Fact]
+    public async Task A_follower_answers_before_it_knows_of_an_upgrade()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: name => new Signer(name), configure: Changing(new() { EncodesMessages = true }, AnnouncedAsOlder));
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer follower = cluster.Servers.First(server => server != leader);
+        Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
+    }
+
+    /// <summary>Makes each server see the others as servers of the release before read indexes.</summary>
+    internal static Action<RaftServerOptions> AmongOlderServers(LoopbackHub hub) => Changing(hub, message =>
+        message.Body is ForwardedRequest { Request: QueryRequest query } forwarded
+            ? ServerMessage.Of(forwarded with { Request = new QueryRequest(query.Query) })
+            : AnnouncedAsOlder(message));
+
+    private static Action<RaftServerOptions> Changing(LoopbackHub hub, Func<ServerMessage, ServerMessage> change) => options =>
+    {
+        options.Address = new($"{options.Name}:1");
+        options.Transport = received => hub.Connect(
+            options.Address, envelope => received(envelope with { Message = change(envelope.Message) }));
+    };
+
+    private static ServerMessage AnnouncedAsOlder(ServerMessage message) =>
+        message.Body is Announcement announcement ? ServerMessage.Of(announcement with { CommandLevel = 2 }) : message;
+
+    private static async Task<string> AskAsync(LocalServer server) =>
+        Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).WaitAsync(Quick.SafetyNet)).Span);
+
+    // Answers with the name of its server and the number of commands.
+    private sealed class Signer(string name) : IStateMachine
+    {
+        private int _count;
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _count++;
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
+            result.Write(Encoding.UTF8.GetBytes($"{name} {_count}"));
+    }
+}
