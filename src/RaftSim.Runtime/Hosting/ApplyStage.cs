@@ -10,6 +10,7 @@ internal sealed class ApplyStage : IApplyStage
 {
     private readonly SessionMachine _machine;
     private readonly StateMachineRunner _runner;
+    private readonly QueryThreads _queries;
     private readonly Inbox _inbox;
     private readonly Action<Exception> _failed;
     private readonly WorkQueue<Job> _queue = new();
@@ -29,6 +30,7 @@ internal sealed class ApplyStage : IApplyStage
     {
         _machine = new SessionMachine(machine ?? new NoStateMachine());
         _runner = new StateMachineRunner(_machine);
+        _queries = new QueryThreads(name);
         _inbox = inbox;
         _failed = failed;
         _thread = new Thread(Run) { Name = $"apply {name}", IsBackground = true };
@@ -41,8 +43,8 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>Called after a result was posted; <see langword="null"/> if the server's own thread handles it.</summary>
     public Action? Posted { get; init; }
 
-    /// <summary>Whether the calling thread is the one that runs the state machine.</summary>
-    public bool IsCalling => Thread.CurrentThread == _thread;
+    /// <summary>Whether the calling thread runs the state machine or one of its queries.</summary>
+    public bool IsCalling => Thread.CurrentThread == _thread || _queries.IsCalling;
 
     /// <summary>The number of jobs that wait for the thread.</summary>
     public int Depth => _queue.Count;
@@ -62,7 +64,7 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    /// <summary>Wakes the thread for the submitted commands. Only a stage with <see cref="Posted"/> needs this.</summary>
+    /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="Posted"/> needs this.</summary>
     public void Wake() => _queue.Wake();
 
     /// <inheritdoc/>
@@ -70,7 +72,7 @@ internal sealed class ApplyStage : IApplyStage
     {
         if (!_isStopping)
         {
-            _queue.TryAdd(new Job(default, LogIndex.Zero, number, query, default));
+            _queue.TryAdd(new Job(default, LogIndex.Zero, number, query, default), wakes: Posted is null);
         }
     }
 
@@ -107,6 +109,7 @@ internal sealed class ApplyStage : IApplyStage
         try
         {
             StopServerOnFailure(CarryOutJobs);
+            _queries.Finish();
             StopServerOnFailure(Close);
         }
         finally
@@ -138,7 +141,7 @@ internal sealed class ApplyStage : IApplyStage
 
             if (job.Question is { } number)
             {
-                Post(ServerInput.Queried(number, _runner.Query(job.Query)));
+                Answer(number, job.Query);
             }
             else if (job.Snapshot.Number > 0)
             {
@@ -167,6 +170,18 @@ internal sealed class ApplyStage : IApplyStage
 
         Metrics?.EndApply(startedAt);
         Post(ServerInput.Applied(through, results));
+    }
+
+    private void Answer(ulong number, ReadOnlyMemory<byte> query)
+    {
+        if (_runner.BeginQuery(query, out Func<QueryResult>? rest) is { } answer)
+        {
+            Post(ServerInput.Queried(number, answer));
+        }
+        else
+        {
+            _queries.Add(() => Post(ServerInput.Queried(number, rest!())));
+        }
     }
 
     private void Post(in ServerInput result)

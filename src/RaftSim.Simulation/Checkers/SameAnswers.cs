@@ -224,10 +224,12 @@ internal sealed class SameAnswers(SimWorld world)
         $"server {applied.Server} answered the command {Readable.Of(applied.Entry.Payload.Span)} at index {applied.Entry.Index} "
             + $"with {Readable.Of(applied.Result.Span)}";
 
-    private static string Text(QueryResult answer) =>
+    /// <summary>Describes an answer.</summary>
+    public static string Text(QueryResult answer) =>
         answer.Result is { } result ? Readable.Of(result.Span) : $"an error ({answer.Error})";
 
-    private static bool Same(QueryResult one, QueryResult other) =>
+    /// <summary>Whether two answers have the same result or the same error.</summary>
+    public static bool Same(QueryResult one, QueryResult other) =>
         one.Result is { } result && other.Result is { } expected
             ? Same(result, expected)
             : one.Result is null && other.Result is null && string.Equals(one.Error, other.Error, StringComparison.Ordinal);

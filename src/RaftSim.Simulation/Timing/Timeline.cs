@@ -11,7 +11,7 @@ internal enum SimEventKind : byte
     /// <summary>A disk operation completes; the slot holds its number.</summary>
     Disk = 2,
 
-    /// <summary>The state machine has completed a job.</summary>
+    /// <summary>The state machine has completed a batch of jobs or, with a slot, a query beside them.</summary>
     Applied = 3,
 
     /// <summary>A server's deadline may have come.</summary>

@@ -9,6 +9,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     private readonly int _incarnation = server.Incarnation;
     private readonly Queue<Job> _jobs = new();
     private readonly List<ServerInput> _reports = [];
+    private readonly SortedDictionary<int, LateQuery> _late = [];
+    private int _lastSlot;
     private ulong _count;
     private readonly StateMachineRunner _runner = RunnerOf(machine);
     private int _batch;
@@ -77,7 +79,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
             Job job = _jobs.Dequeue();
             if (job.Question is { } number)
             {
-                _reports.Add(ServerInput.Queried(number, Answer(job.Query)));
+                BeginQuery(number, job.Query);
                 continue;
             }
 
@@ -120,6 +122,13 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
         return _reports;
     }
 
+    /// <summary>Finishes the query that runs beside commands in a slot; returns what to report.</summary>
+    public IReadOnlyList<ServerInput> FinishQuery(int slot)
+    {
+        _late.Remove(slot, out LateQuery? query);
+        return [query!.Finish(server.Number, LastApplied)];
+    }
+
     private void CarryOut(in SnapshotOp op)
     {
         if (_runner.CarryOut(op) is not { } result)
@@ -136,16 +145,24 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
         _reports.Add(ServerInput.SnapshotStep(op.Number, result));
     }
 
-    private QueryResult Answer(ReadOnlyMemory<byte> query)
+    private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)
     {
-        QueryResult answer = _runner.Query(query);
+        // A query that runs beside commands is asked twice. The checkers judge the answer that is computed at once.
+        QueryResult answer = _runner.BeginQuery(query, out Func<QueryResult>? rest) ?? _runner.Query(query);
         world.Answers?.HandleQueried(server.Number, Restored, LastApplied, query, answer);
         if (answer.Result is { } result)
         {
             world.Observe(server, query, LastApplied, result);
         }
 
-        return answer;
+        if (rest is null)
+        {
+            _reports.Add(ServerInput.Queried(number, answer));
+            return;
+        }
+
+        _late.Add(++_lastSlot, new LateQuery(number, query, LastApplied, answer, rest));
+        Schedule(LateQuery.Mean, _lastSlot);
     }
 
     private void Enqueue(in Job job)
@@ -161,13 +178,15 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     private void Begin()
     {
         _batch = _jobs.Count;
-        Duration mean = server.ApplyTime(world.Options.ApplyMean);
-        world.Timeline.Schedule(
-            world.Timeline.Now + draw.At(++_count).Around(Draw.OnlyValue, mean).Nanos,
-            SimEventKind.Applied,
-            server.Number,
-            _incarnation);
+        Schedule(server.ApplyTime(world.Options.ApplyMean), slot: 0);
     }
+
+    private void Schedule(Duration mean, int slot) => world.Timeline.Schedule(
+        world.Timeline.Now + draw.At(++_count).Around(Draw.OnlyValue, mean).Nanos,
+        SimEventKind.Applied,
+        server.Number,
+        _incarnation,
+        slot);
 
     // Commands to apply, or, when it has a number, a question or a step towards a snapshot.
     private readonly record struct Job(

@@ -89,7 +89,7 @@ public sealed partial class SimWorld
                 break;
             case SimEventKind.Applied when isCurrent:
                 Note(next, 0);
-                IReadOnlyList<ServerInput> reports = CarryOut(server);
+                IReadOnlyList<ServerInput> reports = CarryOut(server, next.Slot);
                 for (int i = 0; i < reports.Count; i++)
                 {
                     Take(server, reports[i]);
@@ -139,11 +139,11 @@ public sealed partial class SimWorld
         }
     }
 
-    private static IReadOnlyList<ServerInput> CarryOut(SimServer server)
+    private static IReadOnlyList<ServerInput> CarryOut(SimServer server, int slot)
     {
         try
         {
-            return server.Apply!.CarryOut();
+            return slot == 0 ? server.Apply!.CarryOut() : server.Apply!.FinishQuery(slot);
         }
         catch (Exception exception) when (exception is not ViolationException)
         {

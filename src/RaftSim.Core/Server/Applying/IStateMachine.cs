@@ -37,6 +37,15 @@ public interface IStateMachine
         throw new NotSupportedException($"{GetType().Name} does not support queries");
 
     /// <summary>
+    /// Lets a query run beside commands. It is called between two commands, keeps a reference to the current state, and returns
+    /// a function that writes the answer from that state. The function is called once, on another thread, and must not see later
+    /// commands or restores. If either throws, the caller receives the message. Default: <see langword="null"/>, which leaves
+    /// the query to <see cref="Query"/>.
+    /// </summary>
+    /// <param name="query">The query. It does not change, so the function may keep it.</param>
+    Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => null;
+
+    /// <summary>
     /// Captures the current state between two commands, without copying much, because the state is read while later
     /// commands are applied. Default: <see langword="null"/>, which means no snapshots, so the log grows forever.
     /// </summary>

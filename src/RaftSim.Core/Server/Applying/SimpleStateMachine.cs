@@ -44,6 +44,9 @@ public abstract class SimpleStateMachine : IStateMachine
     public virtual void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
         throw new NotSupportedException($"{GetType().Name} does not support queries");
 
+    /// <inheritdoc/>
+    public virtual Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => null;
+
     /// <summary>Writes the whole state, in a form that <see cref="Load"/> reads. It must not change the state.</summary>
     /// <param name="state">Receives the state.</param>
     protected abstract void Save(IBufferWriter<byte> state);

@@ -46,17 +46,30 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     /// <summary>Answers a query. A query changes nothing, so a failure affects only its caller.</summary>
-    public QueryResult Query(ReadOnlyMemory<byte> query)
+    public QueryResult Query(ReadOnlyMemory<byte> query) => BeginQuery(query, out Func<QueryResult>? rest) ?? rest!();
+
+    /// <summary>
+    /// Answers a query, or returns <see langword="null"/> if it may run beside commands. <paramref name="rest"/> must then be
+    /// called once, on any thread.
+    /// </summary>
+    internal QueryResult? BeginQuery(ReadOnlyMemory<byte> query, out Func<QueryResult>? rest)
     {
+        rest = null;
         _answer.ResetWrittenCount();
         try
         {
+            if (machine.Inner.BeginQuery(query) is { } write)
+            {
+                rest = () => FinishQuery(write);
+                return null;
+            }
+
             machine.Inner.Query(query, _answer);
             return new QueryResult(_answer.WrittenSpan.ToArray(), "");
         }
         catch (Exception e) when (IsFailure(e))
         {
-            return new QueryResult(null, $"the state machine did not answer: {e.Message}");
+            return NoAnswer(e);
         }
     }
 
@@ -112,6 +125,22 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             {
                 Release(TakeCopy(number));
             }
+        }
+    }
+
+    private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine did not answer: {cause.Message}");
+
+    private QueryResult FinishQuery(Action<IBufferWriter<byte>> write)
+    {
+        ArrayBufferWriter<byte> answer = new();
+        try
+        {
+            write(answer);
+            return new QueryResult(answer.WrittenMemory, "");
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            return NoAnswer(e);
         }
     }
 

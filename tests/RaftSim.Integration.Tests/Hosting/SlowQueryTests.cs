@@ -1,0 +1,158 @@
+using System.Buffers;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests queries that run beside commands.</summary>
+public sealed class SlowQueryTests
+{
+    private static readonly byte[] _inline = [0];
+    private static readonly byte[] _beside = [1];
+    private static readonly byte[] _slow = [2];
+
+    // Goal: while many queries hang on every server, commands, other queries and a restore complete. The hanging ones then
+    // answer from the state in which they began.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Slow_queries_delay_nothing(string engine)
+    {
+        using Gate gate = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: _ => new Counter(gate.Pass),
+            configure: options => options.RequestTimeout = Duration.Seconds(90),
+            engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using ClientSession session = await ClientSession.OpenAsync([leader]).WaitAsync(Quick.SafetyNet);
+        using MemoryStream archive = new();
+        Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
+        await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
+        Task<long>[] slow = [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
+        await gate.WhenReachedAsync(slow.Length);
+
+        await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
+        await RequireEverywhereAsync(2);
+        using MemoryStream state = new();
+        archive.Position = 0;
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+        Assert.Null(await OperatorSnapshot.RestoreAsync(leader, meta, state, default));
+        await RequireEverywhereAsync(0);
+
+        Assert.DoesNotContain(slow, query => query.IsCompleted);
+        gate.Open();
+        Assert.All(await Task.WhenAll(slow), count => Assert.Equal(1, count));
+
+        async Task RequireEverywhereAsync(long count)
+        {
+            foreach (LocalServer server in cluster.Servers)
+            {
+                Assert.Equal((count, count), (await AskAsync(server, _inline), await AskAsync(server, _beside)));
+            }
+        }
+    }
+
+    // Goal: a stop waits for all queries that have begun, including those that have no thread yet. So each can end its
+    // transaction, and the state machine can be disposed afterwards.
+    [Fact]
+    public async Task A_stop_waits_for_queries()
+    {
+        using Gate gate = new();
+        await using ServerHost host =
+            Quick.Alone(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await AskAsync(host, _inline);
+        Task<ServerReply>[] queries = [.. Enumerable.Range(0, 260).Select(_ => host.RequestAsync(new QueryRequest(_slow)))];
+        await AskAsync(host, _inline);
+        await gate.WhenReachedAsync(256);
+
+        Task<int> passedAtStop = StopAsync();
+        Assert.All(await Task.WhenAll(queries).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<ErrorReply>(reply));
+        gate.Open();
+        Assert.Equal(260, await passedAtStop.WaitAsync(Quick.SafetyNet));
+
+        async Task<int> StopAsync()
+        {
+            await host.StopAsync();
+            return gate.Passed;
+        }
+    }
+
+    // Goal: an exception in either part of a query reaches only its caller, and a query cannot call its own server.
+    [Fact]
+    public async Task A_failing_query_harms_only_its_caller()
+    {
+        ServerHost? own = null;
+        await using ServerHost host = own = Quick.Alone(new Counter(
+            () => new RaftClient(own!).QueryAsync(_inline).GetAwaiter().GetResult()));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, _slow));
+        Assert.Contains("must not call its own server", failure.Message, StringComparison.Ordinal);
+        failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, []));
+        Assert.Equal("the state machine did not answer: empty query", failure.Message);
+        Assert.Equal(0, await AskAsync(host, _beside));
+    }
+
+    private static async Task<long> AskAsync(IOperator server, byte[] query) =>
+        BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(Quick.SafetyNet)).Span);
+
+    private sealed class Counter(Action slowWork) : SimpleStateMachine
+    {
+        private long _count;
+
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _count++;
+
+        public override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Save(result);
+
+        public override Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query)
+        {
+            byte[] count = query.IsEmpty ? throw new FormatException("empty query") : BitConverter.GetBytes(_count);
+            return query.Span.SequenceEqual(_inline) ? null : result =>
+            {
+                if (query.Span.SequenceEqual(_slow))
+                {
+                    slowWork();
+                }
+
+                result.Write(count);
+            };
+        }
+
+        protected override void Save(IBufferWriter<byte> state) => state.Write(BitConverter.GetBytes(_count));
+
+        protected override void Load(ReadOnlyMemory<byte> state) => _count = BitConverter.ToInt64(state.Span);
+    }
+
+    // Holds threads until it is opened.
+    private sealed class Gate : IDisposable
+    {
+        private readonly SemaphoreSlim _reached = new(0);
+        private readonly ManualResetEventSlim _open = new();
+        private int _passed;
+
+        public int Passed => Volatile.Read(ref _passed);
+
+        public void Pass()
+        {
+            _reached.Release();
+            _open.Wait(Quick.SafetyNet);
+            Interlocked.Increment(ref _passed);
+        }
+
+        public async Task WhenReachedAsync(int threads)
+        {
+            for (int i = 0; i < threads; i++)
+            {
+                Assert.True(await _reached.WaitAsync(Quick.SafetyNet));
+            }
+        }
+
+        public void Open() => _open.Set();
+
+        public void Dispose()
+        {
+            _reached.Dispose();
+            _open.Dispose();
+        }
+    }
+}
