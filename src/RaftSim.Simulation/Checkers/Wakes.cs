@@ -7,14 +7,15 @@ internal static class Wakes
     public const string Name = "wakes";
 
     // A wish for a later time is not awaited.
-    private static readonly TimeSpan _horizon = TimeSpan.FromTicks(30 * TimeSpan.TicksPerSecond);
+    private const long HorizonTicks = 30 * TimeSpan.TicksPerSecond;
+
     private static readonly Duration _patience = Duration.Seconds(90);
 
     /// <summary>Lets the world run until the leader's state machine has been woken, if it wants that soon.</summary>
     public static void Require(SimWorld world)
     {
         if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due
-            || due.Ticks > (world.Node(leader).State.Clock.Nanos / TimeSpan.NanosecondsPerTick) + _horizon.Ticks)
+            || due.Ticks > (world.Node(leader).State.Clock.Nanos / TimeSpan.NanosecondsPerTick) + HorizonTicks)
         {
             return;
         }

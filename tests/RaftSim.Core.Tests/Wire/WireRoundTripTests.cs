@@ -90,7 +90,29 @@ public sealed class WireRoundTripTests
             typeof(GetAgentRequest), typeof(AgentReply), typeof(JoinRequest), typeof(JoinReply), typeof(LeaveRequest),
             typeof(WatchRequest), typeof(WaitForIndexRequest), typeof(WatchReply),
         ];
-        Assert.Empty(all.Except(seen).Except(neverSent).Except([typeof(ReadIndexRequest), typeof(ReadIndexReply)]));
+
+        // Samples are made of public types. These have tests of their own.
+        Type[] hidden = [typeof(ReadIndexRequest), typeof(ReadIndexReply), typeof(TickCommand)];
+        Assert.Empty(all.Except(seen).Except(neverSent).Except(hidden));
+    }
+
+    // Goal: every command for the state machine keeps the cluster's time, and a restore its saved index.
+    [Fact]
+    public void Commands_keep_their_clock()
+    {
+        CommandId id = new(new("a"), 1, 2);
+        RestoreStep commit = new(RestoreVerb.Commit) { SavedIndex = new(204) };
+        ClusterCommand[] commands =
+        [
+            new TickCommand { Id = id, Time = default },
+            new UserCommand(default) { Id = id, Time = default },
+            new SessionCommand(new(SessionVerb.Keep, default, default, default), default) { Id = id, Time = default },
+            new RestoreCommand(commit, default) { Id = id, Time = default },
+        ];
+        ClusterCommand[] read =
+            [.. commands.Select(one => WireCodec.DecodeCommand(WireCodec.EncodeCommand(one with { Clock = new(7) })))];
+        Assert.Equal(commands.Select(one => (one.GetType(), 7L)), read.Select(one => (one.GetType(), one.Clock.Nanos)));
+        Assert.Equal(commit, ((RestoreCommand)read[^1]).Step);
     }
 
     // Goal: the messages for read indexes survive the wire. They are internal, so the shared samples cannot contain them.

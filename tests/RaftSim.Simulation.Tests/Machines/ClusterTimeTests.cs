@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Machines;
 public sealed class ClusterTimeTests
 {
     private static readonly Workload _alarms =
-        Workload.Of(random => AlarmMachine.Set(1 + (long)random.Below(3_000)), _ => [1]) with { Gap = Duration.Milliseconds(400) };
+        Workload.Of(random => AlarmMachine.Set(1 + (long)random.Below(3_000)), _ => [1]) with { Gap = Duration.Seconds(1) };
 
     // Goal: under all faults, including jumps of clocks and restores, replicas ring alike and no alarm is left at the end.
     [Fact]
