@@ -266,6 +266,9 @@ public enum ReasonCode : byte
 
     /// <summary>Another server has the same name.</summary>
     SameName,
+
+    /// <summary>The leader keeps a command out of the log because of its content, so repeating it does not help.</summary>
+    CommandRefused,
 }
 
 /// <summary>

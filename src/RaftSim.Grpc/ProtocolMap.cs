@@ -97,6 +97,7 @@ internal static class ProtocolMap
             {
                 Kind = IsDenied(error) ? Error.Types.Kind.PermissionDenied : (Error.Types.Kind)KindOf(error),
                 Text = error.Text,
+                CommandRefused = error.Reason == ReasonCode.CommandRefused,
             },
         },
         _ => throw new InvariantException($"{request.KindCase} is not answered by {reply.GetType().Name}"),
@@ -110,7 +111,10 @@ internal static class ProtocolMap
         Reply.KindOneofCase.KeepSession or Reply.KindOneofCase.CloseSession => new DoneReply(),
         Reply.KindOneofCase.Error when message.Error.Kind == Error.Types.Kind.PermissionDenied =>
             new ErrorReply(ServerErrorKind.Refused, message.Error.Text) { Reason = ReasonCode.NotPermitted },
-        Reply.KindOneofCase.Error => new ErrorReply((ServerErrorKind)message.Error.Kind, message.Error.Text),
+        Reply.KindOneofCase.Error => new ErrorReply((ServerErrorKind)message.Error.Kind, message.Error.Text)
+        {
+            Reason = message.Error.CommandRefused ? ReasonCode.CommandRefused : ReasonCode.None,
+        },
         _ => new ErrorReply(ServerErrorKind.OutcomeUnknown, "the server sent a reply that this release does not know"),
     };
 

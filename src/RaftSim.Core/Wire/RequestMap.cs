@@ -207,7 +207,9 @@ internal static class RequestMap
         error.Text,
         error.Forwarded)
     {
-        Reason = error.Reason <= (uint)ReasonCode.Unavailable ? (ReasonCode)error.Reason : ReasonCode.None,
+        Reason = error.Reason is <= (uint)ReasonCode.Unavailable or (uint)ReasonCode.CommandRefused
+            ? (ReasonCode)error.Reason
+            : ReasonCode.None,
     };
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);

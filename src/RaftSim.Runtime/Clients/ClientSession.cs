@@ -110,8 +110,9 @@ public sealed class ClientSession : IAsyncDisposable
 
     /// <summary>
     /// Has a command applied once, like <see cref="ApplyAsync"/>, without an exception for errors. The answer is a
-    /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large or the
-    /// caller's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> when the session is no longer open.
+    /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large, or the
+    /// state machine or the caller's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> when the session is
+    /// no longer open.
     /// Without a result within <see cref="ClientSessionOptions.RepeatFor"/>, it is the reason, or
     /// <see cref="ServerErrorKind.OutcomeUnknown"/> if the command may still be applied. After cancelling, it is unknown
     /// whether the command is applied.
@@ -208,6 +209,12 @@ public sealed class ClientSession : IAsyncDisposable
             if (error.Kind == ServerErrorKind.SessionGone || error.Reason == ReasonCode.CalledFromStateMachine)
             {
                 return error;
+            }
+
+            if (error.Reason == ReasonCode.CommandRefused)
+            {
+                // An earlier leader may have run another version of the state machine.
+                return unknown is null ? error : unknown with { Text = $"{error.Text}; an earlier attempt has no known outcome" };
             }
 
             // One server may not know a new token yet. If all deny the request, it is not repeated.

@@ -37,6 +37,9 @@ internal sealed class ApplyStage : IApplyStage
         _thread.Start();
     }
 
+    /// <inheritdoc/>
+    IStateMachine IApplyStage.Machine => _machine.Inner;
+
     /// <summary>Records durations.</summary>
     public ServerMetrics? Metrics { get; init; }
 

@@ -59,7 +59,8 @@ internal sealed class SessionClient(SimWorld world)
     private void Ask(int server, LogIndex session, ulong number, Command command) =>
         command.Attempts.Add(world.Call(
             server,
-            new ProposeRequest(command.Payload) { Session = new SessionNumber(session, number, _open.Keys.First()) }));
+            new ProposeRequest(command.Payload) { Session = new SessionNumber(session, number, _open.Keys.First()) },
+            mayBeMalformed: true));
 
     private ulong Choose(Draw draw) => _open.Keys.ElementAt(draw.Below(ClientKey.Command, _open.Count));
 
@@ -109,6 +110,10 @@ internal sealed class SessionClient(SimWorld world)
                 isDone = true;
                 world.HasUsedSession = true;
                 _usedAt = attempt.AskedAt > _usedAt ? attempt.AskedAt : _usedAt;
+            }
+            else if (attempt.Reply is ErrorReply { Reason: ReasonCode.CommandRefused })
+            {
+                isDone = true;
             }
             else if (attempt.Reply is ErrorReply { Kind: ServerErrorKind.SessionGone })
             {

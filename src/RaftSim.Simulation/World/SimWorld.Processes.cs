@@ -44,6 +44,7 @@ public sealed partial class SimWorld
 
         server.Clock = new SimClock(Timeline.Now, (long)clock.Below(ClockKey.Origin, ClockOriginMax), drift);
         IStateMachine machine = Options.StateMachine();
+        Validator ??= machine;
         _linearizability.IsTally = machine is TallyMachine;
         Answers ??= machine is TallyMachine ? null : new SameAnswers(this);
         server.Apply = new SimApplyStage(

@@ -7,6 +7,7 @@ namespace RaftSim.Simulation;
 public sealed partial class SimWorld
 {
     private const int ProcessesOnlyPerMille = 700;
+    private const int CommandAttemptsMax = 1_000;
 
     private static readonly Duration _noticedMin = Duration.Microseconds(50);
     private static readonly Duration _noticedMax = Duration.Milliseconds(30);
@@ -57,6 +58,9 @@ public sealed partial class SimWorld
     /// </summary>
     internal SameAnswers? Answers { get; private set; }
 
+    /// <summary>A state machine that is asked only which commands it accepts.</summary>
+    internal IStateMachine? Validator { get; private set; }
+
     // WithWorkload may set only how many requests are made, and leave their content to the options.
     private Workload? Words => _work.Command is null && Options.Workload is { Command: not null } own ? own : OwnWork;
 
@@ -65,25 +69,42 @@ public sealed partial class SimWorld
     /// <summary>
     /// Sends a request to a server that is up. If the workload makes commands or queries, one of those replaces the
     /// given one. It depends only on the bytes of the given one, so that a repeated request stays a repeated request.
+    /// Faults and checkers need their commands in the log, so only callers of the workload send malformed ones.
     /// </summary>
-    internal SimRequest Call(int server, ServerRequest request)
+    internal SimRequest Call(int server, ServerRequest request, bool mayBeMalformed = false)
     {
         ServerRequest asked = request;
-        Watched(() => asked = InWordsOfWorkload(request));
+        Watched(() => asked = InWordsOfWorkload(request, mayBeMalformed));
         return Request(server, asked);
     }
 
-    /// <summary>Returns the workload's command for a number.</summary>
-    internal byte[] MakeCommand(ulong number) => Make(Words!.Command!, "command", number);
+    /// <summary>Returns the workload's command for a number, or the first one after it that is well-formed.</summary>
+    internal byte[] MakeCommand(ulong number, bool mayBeMalformed = false)
+    {
+        for (int attempt = 1; ; attempt++, number = Prng.Hash(number, 0))
+        {
+            byte[] command = Make(Words!.Command!, "command", number);
+            if (mayBeMalformed || KnownCommands.Objection(Validator!, command) is not { } objection)
+            {
+                return command;
+            }
+
+            if (attempt == CommandAttemptsMax)
+            {
+                throw Unfit($"the state machine refuses {attempt} commands in a row; {Readable.Of(command)}: {objection}");
+            }
+        }
+    }
 
     /// <summary>Returns the workload's query for a number; <see langword="null"/> if it makes no queries.</summary>
     internal byte[]? MakeQuery(ulong number) => Words!.Query is { } query ? Make(query, "query", number) : null;
 
-    private ServerRequest InWordsOfWorkload(ServerRequest request) => Words is null
+    private ServerRequest InWordsOfWorkload(ServerRequest request, bool mayBeMalformed) => Words is null
         ? request
         : request switch
         {
-            ProposeRequest propose => propose with { Payload = MakeCommand(TraceHash.Of(propose.Payload.Span, 0)) },
+            ProposeRequest propose =>
+                propose with { Payload = MakeCommand(TraceHash.Of(propose.Payload.Span, 0), mayBeMalformed) },
             QueryRequest query when MakeQuery(TraceHash.Of(query.Query.Span, 0)) is { } own => query with { Query = own },
             QueryRequest query => new GetRaftConfigurationRequest(query.Stale),
             _ => request,

@@ -138,7 +138,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
             }
             else
             {
-                world.Call(server, Make(draw));
+                world.Call(server, Make(draw), mayBeMalformed: true);
             }
 
             if (world.Watches is { HasEvents: true } && world.IsUp(server))

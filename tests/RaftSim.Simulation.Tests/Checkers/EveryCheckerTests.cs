@@ -28,6 +28,7 @@ public sealed class EveryCheckerTests
         ["exactly-once"] = typeof(CommandCheckerTests),
         ["false-alarms"] = typeof(PlantedDefectTests),
         ["health-truth"] = typeof(AutopilotCheckerTests),
+        ["known-commands"] = typeof(MalformedCommandTests),
         ["leader-append-only"] = typeof(RaftCheckerTests),
         ["leader-completeness"] = typeof(RaftCheckerTests),
         ["linearizability"] = typeof(LinearizabilityTests),

@@ -56,6 +56,9 @@ public readonly record struct AppliedEntry(
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IApplyStage
 {
+    /// <summary>The state machine, only for those of its members that do not use its state.</summary>
+    internal IStateMachine? Machine => null;
+
     /// <summary>
     /// Queues commands in log order. Once they are applied, the stage must report everything up to <paramref name="through"/>
     /// as applied, with one result for each of <paramref name="entries"/>, even if there are no entries.

@@ -17,6 +17,13 @@ public interface IStateMachine
     void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 
     /// <summary>
+    /// Checks a command before it enters the log, and throws if it is malformed. The caller then receives the message, and
+    /// nothing else happens. It must be quick and must not use the state, because it is called on any thread, while other
+    /// commands are applied. Default: accepts every command.
+    /// </summary>
+    void ValidateCommand(ReadOnlyMemory<byte> command) { }
+
+    /// <summary>
     /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as the end
     /// of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>

@@ -35,6 +35,9 @@ public abstract class SimpleStateMachine : IStateMachine
     public abstract void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 
     /// <inheritdoc/>
+    public virtual void ValidateCommand(ReadOnlyMemory<byte> command) { }
+
+    /// <inheritdoc/>
     public virtual TimeSpan? WakeAt => null;
 
     /// <inheritdoc/>

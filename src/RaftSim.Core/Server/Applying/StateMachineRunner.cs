@@ -34,7 +34,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         {
             return machine.Apply(entry);
         }
-        catch (Exception e) when (IsFailure(e) && e is not StateLostException && entry.Restore is { Verb: < RestoreVerb.Commit })
+        catch (Exception e) when (RejectsRestore(e, entry.Restore))
         {
             // The state has not changed, because it changes only when a restore is committed.
             return machine.RefuseRestore(entry.Index, e.Message);
@@ -190,6 +190,11 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
         return new SnapshotOpResult(op.Kind, length);
     }
+
+    // A saved state that ends within its sessions breaks an invariant when it is verified, which is no signal either.
+    private bool RejectsRestore(Exception exception, RestoreStep? step) =>
+        step is { Verb: < RestoreVerb.Commit } && exception is not StateLostException
+        && (IsFailure(exception) || (exception is InvariantException && step.Verb == RestoreVerb.Verify));
 
     private bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
 

@@ -32,7 +32,7 @@ internal sealed class Leadership
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
         Transfers = new Transfers(self, members, callers);
         _clock = new LeaderClock(self, _state, compatibility);
-        Proposer = new Proposer(self, callers, _state, compatibility, _clock);
+        Proposer = new Proposer(self, callers, _state, compatibility, _clock, new CommandGate(self));
         _ticks = new Ticks(self, identities, applier, _clock, Proposer);
         RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
     }

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
-    ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock)
+    ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
 {
     // The latest cluster time, when it was determined, and the term that this server leads and for which it is valid.
     private Duration _clusterTime;
@@ -19,6 +19,12 @@ internal sealed class Proposer(
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every command of a caller enters the log here, whatever was checked before.
+        if (gate.Objection(pending) is { } refusal)
+        {
+            callers.Complete(pending, refusal);
+            return;
+        }
+
         command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {

@@ -14,6 +14,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     public ServerOptions Options { get; } = options;
 
+    /// <inheritdoc cref="IApplyStage.Machine"/>
+    public IStateMachine? Machine { get; init; }
+
     /// <summary>The server's id; none until the data folder has been read.</summary>
     public ServerId Id { get; private set; }
 

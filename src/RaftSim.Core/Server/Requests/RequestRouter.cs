@@ -110,7 +110,7 @@ internal sealed class RequestRouter(
                 callers.Pending.MarkWaiting(pending);
                 ScheduleCheck(now);
                 break;
-            case ErrorReply { Kind: not ServerErrorKind.SessionGone }
+            case ErrorReply { Kind: not ServerErrorKind.SessionGone, Reason: not ReasonCode.CommandRefused }
                 when pending.Request is { IsRepeatable: true, IsWrite: true }:
                 // Whatever this answer says, a copy of the message may still be accepted, so only a result ends the
                 // request. The leader may be busy, so it is asked again no sooner than if it had not answered.

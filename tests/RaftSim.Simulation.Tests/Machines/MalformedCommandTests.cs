@@ -1,0 +1,78 @@
+using System.Buffers;
+using RaftSim.Conformance;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.Machines;
+
+/// <summary>Tests that commands which a state machine refuses stay out of the log.</summary>
+public sealed class MalformedCommandTests
+{
+    private static readonly Workload _halfMalformed =
+        Workload.Of(random => [(byte)random.Below(2)]) with { SessionsPerMille = 400 };
+
+    // Goal: under all faults, plain commands and those of sessions are refused with the reason, and none reaches a server.
+    [Fact]
+    public void Malformed_commands_are_refused_under_all_faults()
+    {
+        List<SimRequest> refused = [];
+        for (int seed = 1; seed <= Repeats.Of(2, 150); seed++)
+        {
+            SimWorld world = SimWorld.Swarm(
+                (ulong)seed, options => options with { StateMachine = () => new Divider(() => true), Workload = _halfMalformed });
+            world.Run(Duration.Seconds(15)).RequireSuccess();
+            refused.AddRange(world.Requests.Where(request => request.Reply is ErrorReply { Reason: ReasonCode.CommandRefused }));
+        }
+
+        Assert.All(refused, request => Assert.EndsWith(": zero", ((ErrorReply)request.Reply!).Text, StringComparison.Ordinal));
+        Assert.Contains(refused, request => request.Request is ProposeRequest { Session: null });
+        Assert.Contains(refused, request => request.Request is ProposeRequest { Session: not null });
+    }
+
+    // Goal: the checker finds a malformed command in the log.
+    [Fact]
+    public void A_malformed_command_in_the_log_is_found()
+    {
+        bool checks = false;
+        SimWorld world = new(1, 3, new() { StateMachine = () => new Divider(() => checks) });
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
+        world.Propose(world.Leader!.Value, new byte[] { 0 });
+        checks = true;
+        Assert.Throws<SimulationFailedException>(() => world.RunFor(Duration.Seconds(1)));
+        Assert.Equal("known-commands", world.Result.Violation?.Checker);
+    }
+
+    // Goal: a workload without any well-formed command fails with the reason.
+    [Fact]
+    public void A_workload_of_only_malformed_commands_is_reported() => Assert.Equal(
+        "workload",
+        new SimWorld(1, 3, new() { StateMachine = () => new Divider(() => true), Workload = Workload.Of(_ => [0]) })
+            .Run(Duration.Seconds(1)).Violation?.Checker);
+
+    // Goal: the truncated archive of an empty state is refused in the simulator, as it is on a real server.
+    [Fact]
+    public void An_archive_that_ends_within_its_sessions_is_refused()
+    {
+        StateMachineRunner runner = SimApplyStage.RunnerOf(new Divider(() => true));
+        AppliedEntry begin = new(new(1), new(1), default, default, "Divider"u8.ToArray()) { Restore = new(RestoreVerb.Begin) };
+        Assert.Equal(ApplyOutcome.Applied, runner.Apply(begin).Outcome);
+        Assert.Equal(ApplyOutcome.RestoreRefused, runner.Apply(begin with { Restore = new(RestoreVerb.Verify) }).Outcome);
+    }
+
+    private sealed class Divider(Func<bool> checks) : SimpleStateMachine
+    {
+        public override void ValidateCommand(ReadOnlyMemory<byte> command)
+        {
+            if (checks() && command.Span[0] == 0)
+            {
+                throw new FormatException("zero");
+            }
+        }
+
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
+            result.Write([(byte)(100 / entry.Payload.Span[0])]);
+
+        protected override void Save(IBufferWriter<byte> state) { }
+
+        protected override void Load(ReadOnlyMemory<byte> state) { }
+    }
+}
