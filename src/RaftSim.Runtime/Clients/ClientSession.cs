@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftSim.Server;
 
 namespace RaftSim.Runtime;
@@ -108,8 +109,24 @@ public sealed class ClientSession : IAsyncDisposable
         return RaftClient.Expect<CommandReply>(await ProposeAsync(command, cancellationToken).ConfigureAwait(false));
     }
 
+    /// <summary>Has a typed command applied once, and returns its answer.</summary>
+    /// <typeparam name="TCommand">The type that the state machine reads, not one that is derived from it.</typeparam>
+    /// <typeparam name="TAnswer">The type of the answer.</typeparam>
+    /// <param name="command">The command.</param>
+    /// <param name="serializer">The state machine's serializer or JSON context.</param>
+    /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        byte[] bytes = serializer.ToBytes(command);
+        return serializer.Read<TAnswer>(await ApplyAsync(bytes, cancellationToken).ConfigureAwait(false));
+    }
+
     /// <summary>
-    /// Has a command applied once, like <see cref="ApplyAsync"/>, without an exception for errors. The answer is a
+    /// Has a command applied once, like <c>ApplyAsync</c>, without an exception for errors. The answer is a
     /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large, or the
     /// state machine or the caller's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> when the session is
     /// no longer open.

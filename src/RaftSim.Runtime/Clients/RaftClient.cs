@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using RaftSim.Server;
 
@@ -115,6 +116,54 @@ public sealed class RaftClient(IOperator server)
 
             after = LogIndex.Max(after, reply.Through);
         }
+    }
+
+    /// <summary>Has a typed command applied on all servers, and returns its answer.</summary>
+    /// <typeparam name="TCommand">The type that the state machine reads, not one that is derived from it.</typeparam>
+    /// <typeparam name="TAnswer">The type of the answer.</typeparam>
+    /// <param name="command">The command.</param>
+    /// <param name="serializer">The state machine's serializer or JSON context.</param>
+    /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        byte[] bytes = serializer.ToBytes(command);
+        return serializer.Read<TAnswer>(await ApplyAsync(bytes, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>Asks the state machine a typed query. The read is linearizable.</summary>
+    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
+    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="serializer">The state machine's serializer or JSON context.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<TResult> QueryAsync<TQuery, TResult>(
+        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        byte[] bytes = serializer.ToBytes(query);
+        return serializer.Read<TResult>(await QueryAsync(bytes, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>Asks the state machine of this server a typed query. The answer may be old.</summary>
+    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
+    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <param name="query">The query.</param>
+    /// <param name="serializer">The state machine's serializer or JSON context.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<TResult> QueryStaleAsync<TQuery, TResult>(
+        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        byte[] bytes = serializer.ToBytes(query);
+        return serializer.Read<TResult>(await QueryStaleAsync(bytes, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Opens a client session, whose commands are applied once, even if they have to be sent again.</summary>

@@ -37,8 +37,10 @@ public sealed class TidySignatureTests
         SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 
     // Goal: classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
-    // other assemblies. SimpleStateMachine is the one class that users derive from.
+    // other assemblies. Users derive only from the classes listed here.
     [Fact]
-    public void Public_classes_are_sealed_or_closed() => Assert.Equal([typeof(SimpleStateMachine).FullName!], SignatureRules.OpenClasses(
+    public void Public_classes_are_sealed_or_closed() => Assert.Equal(
+        [typeof(RaftSerializer).FullName!, typeof(SimpleStateMachine).FullName!, typeof(TypedStateMachine<,,,,>).FullName!],
+        SignatureRules.OpenClasses(
         SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 }

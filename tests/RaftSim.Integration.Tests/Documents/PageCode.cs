@@ -33,6 +33,7 @@ internal sealed class PageCode
         global using RaftSim.Server; global using RaftSim.Simulation; global using RaftSim.Simulation.Checkers;
         global using RaftSim.Simulation.Crashes; global using RaftSim.Simulation.Faults;
         global using RaftSim.Simulation.Shrinking; global using RaftSim.Storage; global using RaftSim.Wire; global using Xunit;
+        global using System.Text.Json.Serialization;
         global using static RaftSim.Integration.Tests.Documents.GivenValues;
         """;
 
@@ -78,6 +79,7 @@ internal sealed class PageCode
     [
         .. from compilation in Enumerable.Range(0, Count).Select(Compile)
            from tree in compilation.SyntaxTrees
+           where !tree.FilePath.EndsWith(".g.cs", StringComparison.Ordinal)
            let model = compilation.GetSemanticModel(tree)
            from name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>()
            where !name.IsVar && model.GetSymbolInfo(name).Symbol is { } symbol && symbol.GetAttributes().Any(IsNeverOffered)
@@ -130,13 +132,13 @@ internal sealed class PageCode
                 .Select(static member => member.Code))),
         ];
         OutputKind kind = members[true].Any() ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary;
-        return CSharpCompilation.Create(
+        return JsonGenerator.Run(_language, CSharpCompilation.Create(
             "Page",
             code.Select(text => CSharpSyntaxTree.ParseText(text, _language)),
             _references,
             new CSharpCompilationOptions(kind)
                 .WithNullableContextOptions(NullableContextOptions.Enable)
-                .WithOptimizationLevel(OptimizationLevel.Release));
+                .WithOptimizationLevel(OptimizationLevel.Release)));
     }
 
     // The members are types and, without a name, statements.

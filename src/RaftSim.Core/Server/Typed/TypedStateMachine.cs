@@ -1,0 +1,71 @@
+using System.Buffers;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// A base class for a state machine that works with objects instead of bytes. It refuses commands that cannot be read before they
+/// enter the log, and saves and loads <see cref="State"/>.
+/// </summary>
+/// <typeparam name="TState">The whole state.</typeparam>
+/// <typeparam name="TCommand">A command, or the base type of all commands.</typeparam>
+/// <typeparam name="TAnswer">The answer to a command.</typeparam>
+/// <typeparam name="TQuery">A query, or the base type of all queries.</typeparam>
+/// <typeparam name="TResult">The answer to a query.</typeparam>
+public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult> : SimpleStateMachine
+{
+    /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
+    /// <param name="serializer">A context of System.Text.Json's source generator, or a serializer of your own.</param>
+    /// <param name="state">The state before the first command. No other instance may share an object that changes.</param>
+    protected TypedStateMachine(RaftSerializer serializer, TState state)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+
+        // Otherwise the first answer or snapshot would show this, and stop every server.
+        Type[] types = [typeof(TState), typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
+        if (Array.Find(types, type => !serializer.Knows(type)) is { } unknown)
+        {
+            throw new ArgumentException($"the JSON context needs a JsonSerializable attribute for {unknown}", nameof(serializer));
+        }
+
+        Serializer = serializer;
+        State = state;
+    }
+
+    /// <summary>The replicated state. A restore replaces it, so keep nothing that follows from it in other fields.</summary>
+    protected TState State { get; set; }
+
+    /// <summary>Writes and reads all values.</summary>
+    protected RaftSerializer Serializer { get; }
+
+    /// <inheritdoc/>
+    public sealed override void ValidateCommand(ReadOnlyMemory<byte> command) => ValidateCommand(Read<TCommand>(command));
+
+    /// <inheritdoc/>
+    public sealed override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
+        Serializer.Write(Apply(Read<TCommand>(entry.Payload), entry), result);
+
+    /// <inheritdoc/>
+    public sealed override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
+        Serializer.Write(Query(Read<TQuery>(query)), result);
+
+    /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
+    protected virtual void ValidateCommand(TCommand command) { }
+
+    /// <summary>Applies one committed command, and returns the answer for its caller. An exception stops the server.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="entry">Its index and time.</param>
+    protected abstract TAnswer Apply(TCommand command, in AppliedEntry entry);
+
+    /// <inheritdoc cref="IStateMachine.Query"/>
+    protected virtual TResult Query(TQuery query) =>
+        throw new NotSupportedException($"{GetType().Name} does not support queries");
+
+    /// <inheritdoc/>
+    protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
+
+    /// <inheritdoc/>
+    protected override void Load(ReadOnlyMemory<byte> state) => State = Serializer.Read<TState>(state);
+
+    private T Read<T>(ReadOnlyMemory<byte> request) =>
+        Serializer.ReadRequest<T>(request) ?? throw new FormatException($"{typeof(T).Name} must not be null");
+}
