@@ -6,11 +6,14 @@ namespace RaftSim.Race;
 /// <summary>Lets two contenders write in turns, and kills their leaders.</summary>
 internal sealed class Contest(RaceSettings settings, IContender rival, IContender own)
 {
+    /// <summary>The length of <see cref="Value"/>.</summary>
+    public const int ValueBytes = 256;
+
     /// <summary>The key that every write sets.</summary>
     public static byte[] Key => "race"u8.ToArray();
 
-    /// <summary>The value that every write sets: 256 bytes.</summary>
-    public static byte[] Value => new byte[256];
+    /// <summary>The value that every write sets.</summary>
+    public static byte[] Value => new byte[ValueBytes];
 
     public async Task<RaceResult> RunAsync()
     {

@@ -15,6 +15,7 @@ internal sealed class EtcdCluster : IContender
     private readonly ChildProcess?[] _members = new ChildProcess?[3];
     private readonly GrpcChannel[] _channels;
     private readonly PutRequest _write;
+    private readonly RangeRequest _read;
 
     public EtcdCluster(string program, string folder, byte[] key, byte[] value)
     {
@@ -25,12 +26,16 @@ internal sealed class EtcdCluster : IContender
         _peerPorts = ports[3..];
         _channels = [.. _clientPorts.Select(static port => Channels.To(port))];
         _write = new() { Key = ByteString.CopyFrom(key), Value = ByteString.CopyFrom(value) };
+        _read = new() { Key = _write.Key };
     }
 
     public string Name => "etcd";
 
     public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways =>
         [("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default)))];
+
+    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays =>
+        [("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(member)))];
 
     public async Task StartAsync()
     {
@@ -66,6 +71,9 @@ internal sealed class EtcdCluster : IContender
 
     public async Task WriteAsync(int member, CancellationToken cancellation) =>
         await new KV.KVClient(_channels[member]).PutAsync(_write, cancellationToken: cancellation);
+
+    private async Task ReadAsync(int member) =>
+        ReadContest.RequireValue((await new KV.KVClient(_channels[member]).RangeAsync(_read)).Kvs[0].Value.Length);
 
     public void Kill(int member) => _members[member]?.Kill();
 

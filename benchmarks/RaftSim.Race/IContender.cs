@@ -9,6 +9,9 @@ internal interface IContender : IAsyncDisposable
     /// <summary>The ways in which callers can write through a member, by name.</summary>
     IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways { get; }
 
+    /// <summary>The ways in which callers can make linearizable reads through a member, by name.</summary>
+    IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays { get; }
+
     /// <summary>Starts all members. Returns when one of them leads.</summary>
     Task StartAsync();
 

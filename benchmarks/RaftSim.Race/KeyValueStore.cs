@@ -19,6 +19,9 @@ internal sealed class KeyValueStore : IStateMachine
         _values[key] = command[(1 + command[0])..].ToArray();
     }
 
+    public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
+        result.Write(_values[System.Text.Encoding.UTF8.GetString(query.Span)]);
+
     public ISnapshotSource Capture() => ByteSnapshot.Of(JsonSerializer.SerializeToUtf8Bytes(_values));
 
     public ISnapshotSink BeginRestore() => ByteSnapshot.Into(

@@ -3,19 +3,19 @@ using System.Globalization;
 
 namespace RaftSim.Race;
 
-/// <summary>What callers got that write one value after the other.</summary>
-/// <param name="PerSecond">Commits a second, of all callers together.</param>
-/// <param name="Median">The median time of a write, in milliseconds.</param>
-/// <param name="Slow">The time that 99 % of the writes did not exceed, in milliseconds.</param>
+/// <summary>What callers got that write or read one value after the other.</summary>
+/// <param name="PerSecond">Calls a second, of all callers together.</param>
+/// <param name="Median">The median time of a call, in milliseconds.</param>
+/// <param name="Slow">The time that 99 % of the calls did not exceed, in milliseconds.</param>
 internal sealed record Load(double PerSecond, double Median, double Slow)
 {
     // Connections, buffers and compiled code are ready after this time.
     private static readonly TimeSpan _warmUp = TimeSpan.FromSeconds(1);
 
-    public static async Task<Load> MeasureAsync(int callers, TimeSpan duration, Func<Task> write)
+    public static async Task<Load> MeasureAsync(int callers, TimeSpan duration, Func<Task> call)
     {
-        await RunAsync(callers, _warmUp, write);
-        (double seconds, List<long> times) = await RunAsync(callers, duration, write);
+        await RunAsync(callers, _warmUp, call);
+        (double seconds, List<long> times) = await RunAsync(callers, duration, call);
         times.Sort();
         return new(times.Count / seconds, At(0.5), At(0.99));
 
@@ -30,7 +30,7 @@ internal sealed record Load(double PerSecond, double Median, double Slow)
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{PerSecond} {Median} {Slow}");
 
-    private static async Task<(double Seconds, List<long> Times)> RunAsync(int callers, TimeSpan duration, Func<Task> write)
+    private static async Task<(double Seconds, List<long> Times)> RunAsync(int callers, TimeSpan duration, Func<Task> call)
     {
         long startedAt = Stopwatch.GetTimestamp();
         List<long>[] times = await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
@@ -39,7 +39,7 @@ internal sealed record Load(double PerSecond, double Median, double Slow)
             long before = Stopwatch.GetTimestamp();
             while (Stopwatch.GetElapsedTime(startedAt) < duration)
             {
-                await write();
+                await call();
                 long now = Stopwatch.GetTimestamp();
                 own.Add(now - before);
                 before = now;

@@ -13,6 +13,8 @@ namespace RaftSim.Race;
 /// <summary>A process with one server of RaftSim. It answers questions on its standard input, and ends with it.</summary>
 internal static class MemberProcess
 {
+    private static readonly ProposeRequest _write = new(KeyValueStore.Put(Contest.Key, Contest.Value));
+
     public static async Task RunAsync(string name, string peers, string listen, string folder, string? certificates)
     {
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
@@ -32,12 +34,15 @@ internal static class MemberProcess
         await using WebApplication empty = StateMachineWebHost.Create(new EmptyServer(), "127.0.0.1:0");
         await server.StartAsync();
         await port.StartAsync();
+        RaftClient client = new(server);
         while (await Console.In.ReadLineAsync() is { } question)
         {
             Console.WriteLine(question.Split(' ') switch
             {
                 ["load", string callers, string seconds] =>
-                    await LoadAsync(server, int.Parse(callers, CultureInfo.InvariantCulture), seconds),
+                    await LoadAsync(callers, seconds, () => WriteAsync(server)),
+                ["read", string callers, string seconds] =>
+                    await LoadAsync(callers, seconds, () => ReadContest.ReadAsync(client)),
                 ["empty"] => await AddressOfAsync(empty),
                 _ when server.Status.Role == RaftRole.Leader => "yes",
                 _ => "no",
@@ -66,19 +71,17 @@ internal static class MemberProcess
         }
     }
 
-    private static async Task<string> LoadAsync(ServerHost server, int callers, string seconds)
+    private static async Task<string> LoadAsync(string callers, string seconds, Func<Task> call)
     {
-        ProposeRequest request = new(KeyValueStore.Put(Contest.Key, Contest.Value));
-        Load load = await Load.MeasureAsync(
-            callers,
-            TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture)),
-            async () =>
-            {
-                if (await server.RequestAsync(request) is not CommandReply)
-                {
-                    throw new InvalidOperationException("a command was not committed");
-                }
-            });
-        return load.ToString();
+        TimeSpan duration = TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture));
+        return (await Load.MeasureAsync(int.Parse(callers, CultureInfo.InvariantCulture), duration, call)).ToString();
+    }
+
+    private static async Task WriteAsync(ServerHost server)
+    {
+        if (await server.RequestAsync(_write) is not CommandReply)
+        {
+            throw new InvalidOperationException("a command was not committed");
+        }
     }
 }

@@ -15,10 +15,11 @@ internal static class Program
             return 0;
         }
 
+        Option<bool> reads = new("--reads") { Description = "Measures linearizable reads on the leader and on a follower" };
         Option<int[]> callers = new("--callers")
         {
-            Description = "How many callers write at the same time, in one measurement after the other",
-            DefaultValueFactory = _ => [1, 16, 64, 256],
+            Description = "How many callers write or read at the same time, in one measurement after the other",
+            DefaultValueFactory = given => given.GetValue(reads) ? [1, 16, 64] : [1, 16, 64, 256],
             AllowMultipleArgumentsPerToken = true,
         };
         Option<double> seconds = Positive("--seconds", "How long each measurement takes, after a second of warm-up", 3.0);
@@ -42,14 +43,15 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            callers, seconds, turns, kills, etcd, parent, secure, disk,
+            reads, callers, seconds, turns, kills, etcd, parent, secure, disk,
         };
         command.SetAction((parsed, cancellation) => RunAsync(
             new(
                 parsed.GetValue(callers)!,
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 parsed.GetValue(turns),
-                parsed.GetValue(kills)),
+                parsed.GetValue(kills),
+                parsed.GetValue(reads)),
             parsed.GetValue(etcd)!,
             parsed.GetValue(parent) ?? (parsed.GetValue(secure) ? new(typeof(Program).Assembly.Location) : null),
             parsed.GetValue(secure),
@@ -123,7 +125,15 @@ internal static class Program
 
             // After Ctrl+C, whatever is being measured ends with its members.
             await using CancellationTokenRegistration end = cancellation.Register(() => KillAll(rival, own));
-            report.Print(settings, await new Contest(settings, rival, own).RunAsync(), rival, own);
+            if (settings.Reads)
+            {
+                await new ReadContest(settings, rival, own).RunAsync(report);
+            }
+            else
+            {
+                report.Print(settings, await new Contest(settings, rival, own).RunAsync(), rival, own);
+            }
+
             return 0;
         }
         catch (System.ComponentModel.Win32Exception)

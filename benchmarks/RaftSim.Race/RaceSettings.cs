@@ -1,8 +1,9 @@
 namespace RaftSim.Race;
 
 /// <summary>What is measured.</summary>
-/// <param name="Callers">The numbers of callers that write at the same time.</param>
+/// <param name="Callers">The numbers of callers that write or read at the same time.</param>
 /// <param name="Duration">How long each measurement takes, after a second of warm-up.</param>
 /// <param name="Turns">How often each measurement is repeated.</param>
 /// <param name="Kills">How often each cluster loses its leader.</param>
-internal sealed record RaceSettings(int[] Callers, TimeSpan Duration, int Turns, int Kills);
+/// <param name="Reads">Whether to measure reads instead of writes and kills.</param>
+internal sealed record RaceSettings(int[] Callers, TimeSpan Duration, int Turns, int Kills, bool Reads);

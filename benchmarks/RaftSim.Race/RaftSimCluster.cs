@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using RaftSim.Grpc;
 using RaftSim.Grpc.Protocol;
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Race;
@@ -23,6 +24,7 @@ internal sealed class RaftSimCluster : IContender
     private readonly RemoteServer[] _remote;
     private readonly ApplyRequest _write;
     private readonly ProposeRequest _propose;
+    private readonly Grpc.Protocol.QueryRequest _read;
 
     /// <summary>Prepares the cluster.</summary>
     /// <param name="name">The name in the results.</param>
@@ -54,6 +56,7 @@ internal sealed class RaftSimCluster : IContender
         byte[] command = KeyValueStore.Put(key, value);
         _write = new() { Command = ByteString.CopyFrom(command) };
         _propose = new(command);
+        _read = new() { Query = ByteString.CopyFrom(key) };
     }
 
     public string Name { get; }
@@ -65,9 +68,17 @@ internal sealed class RaftSimCluster : IContender
     [
         ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default))),
         ("RemoteServer", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteTogetherAsync(member))),
-        ("in process", LoadInsideAsync),
+        ("in process", (member, callers, duration) => LoadInsideAsync("load", member, callers, duration)),
         .. MeasuresEmptyPort ? [("empty gRPC port (no commits)", LoadEmptyAsync)]
             : Array.Empty<(string, Func<int, int, TimeSpan, Task<Load>>)>(),
+    ];
+
+    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays =>
+    [
+        ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(member))),
+        ("RemoteServer", (member, callers, duration) =>
+            Load.MeasureAsync(callers, duration, () => ReadContest.ReadAsync(new RaftClient(_remote[member])))),
+        ("in process", (member, callers, duration) => LoadInsideAsync("read", member, callers, duration)),
     ];
 
     public async Task StartAsync()
@@ -107,9 +118,13 @@ internal sealed class RaftSimCluster : IContender
         }
     }
 
-    // Has callers inside the member's process write for a while.
-    private async Task<Load> LoadInsideAsync(int member, int callers, TimeSpan duration) => Load.Parse(
-        await _members[member]!.AskAsync(string.Create(CultureInfo.InvariantCulture, $"load {callers} {duration.TotalSeconds}")));
+    private async Task ReadAsync(int member) => ReadContest.RequireValue(
+        (await new StateMachine.StateMachineClient(_channels[member]).QueryAsync(_read, _token)).Result.Length);
+
+    // Has callers inside the member's process write ("load") or read for a while.
+    private async Task<Load> LoadInsideAsync(string verb, int member, int callers, TimeSpan duration) => Load.Parse(
+        await _members[member]!.AskAsync(
+            string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}")));
 
     private async Task<Load> LoadEmptyAsync(int member, int callers, TimeSpan duration)
     {

@@ -12,25 +12,32 @@ internal sealed class Report(TextWriter output)
         Write($"with three logs on this disk, as in the race, an fdatasync takes {limit.SharedSync:0.00} ms");
     }
 
-    public void Print(RaceSettings settings, RaceResult result, IContender rival, IContender own)
+    /// <summary>Prints a table with a row for each number of callers, contender and way.</summary>
+    public void PrintRates(
+        string unit, RaceSettings settings, RaceResult result, IContender rival, IContender own,
+        Func<IContender, IEnumerable<string>> waysOf)
     {
         Write($"");
-        Write($"| callers | through | commits/s | spread | ratio | p50 ms | p99 ms | p99 ratio |");
+        Write($"| callers | through | {unit} | spread | ratio | p50 ms | p99 ms | p99 ratio |");
         Write($"|---|---|---|---|---|---|---|---|");
         foreach (int callers in settings.Callers)
         {
             foreach (IContender contender in new[] { rival, own })
             {
-                foreach ((string way, _) in contender.Ways)
+                foreach (string way in waysOf(contender))
                 {
                     // etcd can be used in one way only, and all others are compared with it.
-                    string other = rival.Ways.Any(its => its.Way == way) ? way : rival.Ways[0].Way;
+                    string other = waysOf(rival).Contains(way, StringComparer.Ordinal) ? way : waysOf(rival).First();
                     IReadOnlyList<Load> compared = result.Of(rival.Name, other, callers);
                     Print(callers, $"{contender.Name}, {way}", result.Of(contender.Name, way, callers), compared);
                 }
             }
         }
+    }
 
+    public void Print(RaceSettings settings, RaceResult result, IContender rival, IContender own)
+    {
+        PrintRates("commits/s", settings, result, rival, own, contender => contender.Ways.Select(way => way.Way));
         if (settings.Kills > 0)
         {
             Write($"");
