@@ -408,6 +408,12 @@ public sealed class ServerNode
             _applier.Commit(slice.Span);
         }
 
+        if (_applier.Outdated is { } outdated)
+        {
+            _shutdown.Fail(outdated);
+            return;
+        }
+
         _reads.Confirm(ready.Reads);
         _tenures.Confirm(ready.Reads);
 

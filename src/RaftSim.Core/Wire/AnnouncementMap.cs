@@ -24,6 +24,7 @@ internal static class AnnouncementMap
             LeaderAt = announcement.LeaderAt.ToString(),
             Rejection = announcement.Rejection,
             CommandLevel = (uint)announcement.CommandLevel,
+            CodeVersion = (uint)announcement.CodeVersion,
             NotAt = announcement.NotAt.ToString(),
         };
         WireText.AddTags(result.Meta, announcement.Meta);
@@ -63,6 +64,7 @@ internal static class AnnouncementMap
             LeaderAt = WireText.Address(announcement.LeaderAt),
             Rejection = announcement.Rejection,
             CommandLevel = (int)Math.Min(announcement.CommandLevel, int.MaxValue),
+            CodeVersion = (int)Math.Min(announcement.CodeVersion, int.MaxValue),
             NotAt = WireText.Address(announcement.NotAt),
         };
     }

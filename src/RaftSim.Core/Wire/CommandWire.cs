@@ -22,6 +22,9 @@ internal static class CommandWire
     private const int WriteRecords = 12;
     private const int Clock = 13;
     private const int Tick = 14;
+    private const int RequiredVersion = 50;
+    private const int VersionedUser = 51;
+    private const int VersionedSession = 52;
 
     public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
         TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem)
@@ -47,6 +50,7 @@ internal static class CommandWire
             + ProtoSize.Number(Sequence, command.Id.Sequence)
             + ProtoSize.Fixed(Time, time)
             + ProtoSize.Number(Clock, (ulong)command.Clock.Nanos)
+            + ProtoSize.Number(RequiredVersion, (ulong)command.RequiredVersion)
             + ProtoSize.Bytes(field, bodyBytes)];
         ProtoWriter writer = new(bytes);
         writer.Byte(WireCodec.Version);
@@ -55,6 +59,7 @@ internal static class CommandWire
         writer.Number(Sequence, command.Id.Sequence);
         writer.Fixed(Time, time);
         writer.Number(Clock, (ulong)command.Clock.Nanos);
+        writer.Number(RequiredVersion, (ulong)command.RequiredVersion);
         if (body is null)
         {
             writer.PresentBytes(field, payload!.Value.Span);
@@ -73,7 +78,7 @@ internal static class CommandWire
     public static ClusterCommand Read(ReadOnlyMemory<byte> bytes, TextCache? cache)
     {
         ServerId origin = default;
-        ulong incarnation = 0, sequence = 0, time = 0, clock = 0;
+        ulong incarnation = 0, sequence = 0, time = 0, clock = 0, version = 0;
         int bodyField = 0;
         Range body = default;
         ProtoReader reader = new(bytes.Span);
@@ -86,6 +91,8 @@ internal static class CommandWire
                 case Sequence: sequence = reader.Number(); break;
                 case Time: time = reader.Fixed(); break;
                 case Clock: clock = reader.Number(); break;
+                case RequiredVersion: version = reader.Number(); break;
+                case VersionedUser or VersionedSession:
                 case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords or Tick:
                     bodyField = field;
                     body = reader.Bytes();
@@ -94,35 +101,44 @@ internal static class CommandWire
             }
         }
 
-        CommandId id = new(origin, incarnation, sequence);
-        WallTime stamp = new(unchecked((long)time));
-        Duration at = ClusterState.ClockOf(clock);
-        switch (bodyField)
+        ClusterCommand command = ReadBody(
+            bodyField, bytes[body], new(origin, incarnation, sequence), new(unchecked((long)time)), ClusterState.ClockOf(clock));
+        return version == 0 ? command : command with { RequiredVersion = (int)Math.Min(version, int.MaxValue) };
+    }
+
+    private static ClusterCommand ReadBody(int field, ReadOnlyMemory<byte> body, CommandId id, WallTime stamp, Duration at)
+    {
+        switch (field)
         {
-            case User:
-                return new UserCommand(bytes[body]) { Id = id, Time = stamp, Clock = at };
+            case User or VersionedUser:
+                return new UserCommand(body) { Id = id, Time = stamp, Clock = at };
             case Tick:
                 return new TickCommand { Id = id, Time = stamp, Clock = at };
             case InitializeAutopilot:
-                Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, bytes[body]);
+                Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, body);
                 return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = stamp };
             case SetAutopilot:
                 Proto.SetAutopilotConfigRequest set =
-                    EnvelopeWire.Parse(Proto.SetAutopilotConfigRequest.Parser, bytes[body]);
+                    EnvelopeWire.Parse(Proto.SetAutopilotConfigRequest.Parser, body);
                 return new SetAutopilotCommand(AutopilotMap.From(set.Config), set.HasCas ? set.Cas : null)
                 {
                     Id = id,
                     Time = stamp,
                 };
-            case Session:
-                Proto.SessionCommand session = EnvelopeWire.Parse(Proto.SessionCommand.Parser, bytes[body]);
+            case Session or VersionedSession:
+                Proto.SessionCommand session = EnvelopeWire.Parse(Proto.SessionCommand.Parser, body);
                 return new SessionCommand(SessionMap.From(session), session.Payload.Memory) { Id = id, Time = stamp, Clock = at };
             case WriteRecords:
-                Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, bytes[body]);
+                Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, body);
                 return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = stamp };
             case Restore:
-                Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, bytes[body]);
-                return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory) { Id = id, Time = stamp, Clock = at };
+                Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, body);
+                return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory)
+                {
+                    Id = id,
+                    Time = stamp,
+                    Clock = at,
+                };
             default:
                 throw new WireFormatException("the command is missing or of an unknown kind");
         }
@@ -131,9 +147,10 @@ internal static class CommandWire
     // A payload is the part of a command that comes from the user's program.
     private static (int Field, IMessage? Body, ReadOnlyMemory<byte>? Payload) Body(ClusterCommand command) => command switch
     {
-        UserCommand user => (User, null, user.Payload),
+        UserCommand user => (user.RequiredVersion > 0 ? VersionedUser : User, null, user.Payload),
         TickCommand => (Tick, null, ReadOnlyMemory<byte>.Empty),
-        SessionCommand session => (Session, SessionMap.To(session), session.Payload),
+        SessionCommand session =>
+            (session.RequiredVersion > 0 ? VersionedSession : Session, SessionMap.To(session), session.Payload),
         RestoreCommand restore => (Restore, SnapshotMap.To(restore.Step, restore.Payload), restore.Payload),
         WriteRecordsCommand write => (WriteRecords, RecordMap.To(write.Writes), NoPayload),
         InitializeAutopilotCommand initialize => (InitializeAutopilot, AutopilotMap.To(initialize.Config), NoPayload),

@@ -16,16 +16,22 @@ internal static class RequestMap
     [
         Request<ProposeRequest>(
             RequestCase.Propose,
-            (propose, wire) => wire.Propose = new() { Payload = Wrap(propose.Payload) },
-            wire => new(Short(wire.Propose.Payload)),
+            (propose, wire) => wire.Propose =
+                new() { Payload = Wrap(propose.Payload), RequiredVersion = propose.RequiredVersion },
+            wire => new(Short(wire.Propose.Payload)) { RequiredVersion = wire.Propose.RequiredVersion },
             propose => propose.Session is null),
         Request<ProposeRequest>(
             RequestCase.ProposeInSession,
-            (propose, wire) => wire.ProposeInSession =
-                new() { Payload = Wrap(propose.Payload), Target = SessionMap.To(propose.Session!.Value) },
+            (propose, wire) => wire.ProposeInSession = new()
+            {
+                Payload = Wrap(propose.Payload),
+                Target = SessionMap.To(propose.Session!.Value),
+                RequiredVersion = propose.RequiredVersion,
+            },
             wire => new(Short(wire.ProposeInSession.Payload))
             {
                 Session = SessionMap.From(wire.ProposeInSession.Target ?? new()),
+                RequiredVersion = wire.ProposeInSession.RequiredVersion,
             }),
         Request<QueryRequest>(
             RequestCase.Query,

@@ -12,6 +12,9 @@ internal static class SnapshotMap
     // The format of a snapshot's content: client sessions, then the state machine's bytes.
     private const uint Content = 1;
 
+    // The same format. Releases that know no versions of state machines must not open a state that requires one.
+    private const uint VersionedContent = 2;
+
     // An encoded record has its own tag and length, a name and two indexes.
     private const int RecordBytesMin = 8;
 
@@ -89,7 +92,8 @@ internal static class SnapshotMap
             AutopilotCreateIndex = manifest.CreateIndex.Value,
             AutopilotModifyIndex = manifest.ModifyIndex.Value,
             ClusterTime = manifest.ClusterTime.Nanos,
-            Content = Content,
+            Content = manifest.UsedVersion > 0 ? VersionedContent : Content,
+            UsedVersion = (uint)manifest.UsedVersion,
             Records = { manifest.Records.Select(RecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
             Clock = (ulong)manifest.Clock.Nanos,
@@ -106,7 +110,7 @@ internal static class SnapshotMap
             // Only their bytes limit the number of records.
             Proto.SnapshotManifest manifest = EnvelopeWire.Parse(
                 Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
-            if (manifest.Content != Content)
+            if (manifest.Content != (manifest.UsedVersion > 0 ? VersionedContent : Content))
             {
                 throw new WireFormatException($"its content is of kind {manifest.Content}, but this program supports {Content}");
             }
@@ -122,6 +126,7 @@ internal static class SnapshotMap
                 Records = [.. manifest.Records.Select(RecordMap.From)],
                 RecordsIndex = new(manifest.RecordsIndex),
                 Clock = ClusterState.ClockOf(manifest.Clock),
+                UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
                 IndexShift = manifest.IndexShift,
             };
         }

@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>Checks that a state machine is never given a command that it would refuse.</summary>
+/// <summary>Checks that a state machine is never given a command that it would refuse, or is too old for.</summary>
 internal static class KnownCommands
 {
     /// <summary>The name of the rule.</summary>
@@ -23,12 +23,27 @@ internal static class KnownCommands
     }
 
     /// <summary>Judges an entry before a server applies it.</summary>
-    public static void Require(int server, IStateMachine machine, in AppliedEntry entry)
+    public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
     {
-        if (SessionMachine.IsForMachine(entry, default) && Objection(machine, entry.Payload) is { } objection)
+        // A new version may refuse commands that the old one has accepted. It must still apply them.
+        if (server.Code.RunsNew || !SessionMachine.IsForMachine(entry, default))
         {
-            throw new ViolationException(Name, $"server {server} is given the command {Readable.Of(entry.Payload.Span)} at index "
-                + $"{entry.Index}, which its state machine refuses: {objection}");
+            return;
+        }
+
+        string? problem = Objection(machine, entry.Payload) is { } objection
+            ? $"its state machine refuses: {objection}"
+            : MissingVersion(machine, newest, entry.Payload);
+        if (problem is not null)
+        {
+            throw new ViolationException(Name, $"server {server.Number} is given the command {Readable.Of(entry.Payload.Span)} "
+                + $"at index {entry.Index}, which {problem}");
         }
     }
+
+    private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command) =>
+        newest.CodeVersion > machine.CodeVersion && Objection(newest, command) is null
+        && newest.RequiredVersion(command) is var required && required > machine.CodeVersion
+            ? $"requires version {required}, although the server has version {machine.CodeVersion}"
+            : null;
 }

@@ -64,10 +64,12 @@ internal sealed class SameAnswers(SimWorld world)
     public void HandleQueried(
         int server, LogIndex restored, LogIndex place, ReadOnlyMemory<byte> query, QueryResult answer)
     {
-        // The replica is ahead of a server that lags, so it cannot predict that server's answer.
-        if (world.HasOwnCommands && place >= Last)
+        // The replica is ahead of a server that lags, so it cannot predict that server's answer. An older version may know
+        // fewer queries.
+        bool isNewest = world.Options.UpgradedStateMachine is null || world.At(server).Code.RunsNew;
+        if (world.HasOwnCommands && place >= Last && isNewest)
         {
-            _replica ??= new MachineReplica(world.Options.StateMachine());
+            _replica ??= new MachineReplica(world.NewestMachine());
             CatchUp(_replica);
             Compare(server, restored, query, answer, _replica.Ask(query));
         }
@@ -86,7 +88,7 @@ internal sealed class SameAnswers(SimWorld world)
         }
 
         // This replica has never been queried before. If earlier queries have changed the others, their answers differ.
-        MachineReplica replica = new(world.Options.StateMachine());
+        MachineReplica replica = new(world.NewestMachine());
         CatchUp(replica);
         Question[] questions = Ask(replica);
         foreach (SimServer server in world.Servers)
@@ -127,7 +129,7 @@ internal sealed class SameAnswers(SimWorld world)
     {
         ulong from = isLate ? FirstLater + LaterMax : FirstLater;
         LogIndex index = replica.Last.Index;
-        MachineReplica copy = new(world.Options.StateMachine());
+        MachineReplica copy = new(world.NewestMachine());
         ReadOnlyMemory<byte>[] expected = [];
         Action continues = () => expected = Continue(replica, from);
         string problem = replica.CopyTo(copy, isLate ? continues : () => { });

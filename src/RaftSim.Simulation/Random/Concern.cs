@@ -21,4 +21,5 @@ internal enum Concern : byte
     Scenario = 14,
     Refusal = 15,
     Nomad = 16,
+    MachineUpgrade = 50,
 }

@@ -92,7 +92,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
             reached = job.Through;
             foreach (ref readonly AppliedEntry entry in job.Entries.Span)
             {
-                KnownCommands.Require(server.Number, Machine, entry);
+                KnownCommands.Require(server, Machine, world.Validator!, entry);
                 ApplyResult result = Apply(_runner, entry, server.Number);
                 LastApplied = entry.Index;
                 results.Add(result);

@@ -38,6 +38,12 @@ public sealed record SimOptions
     public Func<IStateMachine> StateMachine { get; init; } = () => new TallyMachine();
 
     /// <summary>
+    /// Creates the next version of the state machine. During <see cref="SimWorld.Run"/>, one server after another changes to it,
+    /// and in some worlds one changes back for a while. <see langword="null"/>, the default: there is no upgrade.
+    /// </summary>
+    public Func<IStateMachine>? UpgradedStateMachine { get; init; }
+
+    /// <summary>
     /// The requests of callers during <see cref="SimWorld.Run"/>, unless <see cref="SimWorld.WithWorkload"/> sets them.
     /// In a world of a swarm, the seed draws the numbers that have their default values here. <see langword="null"/>:
     /// about 20 requests per second, or what the seed draws.

@@ -58,6 +58,8 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     public int Number { get; } = number;
 
+    public InstalledCode Code { get; } = new();
+
     /// <summary>The options for the next start.</summary>
     public ServerOptions Options { get; set; } = options;
 

@@ -57,6 +57,7 @@ public sealed partial class SimWorld
                 : [.. original.Options.Peers, own],
         };
         SimServer copy = NewServer(number, options);
+        copy.Code.IsNewInstalled = original.Code.RunsNew;
         _copies.Add(copy);
         Network.Connect(address);
         Record?.Joined(number);

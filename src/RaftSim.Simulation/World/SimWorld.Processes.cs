@@ -43,8 +43,7 @@ public sealed partial class SimWorld
         }
 
         server.Clock = new SimClock(Timeline.Now, (long)clock.Below(ClockKey.Origin, ClockOriginMax), drift);
-        IStateMachine machine = Options.StateMachine();
-        Validator ??= machine;
+        IStateMachine machine = StartMachine(server);
         _linearizability.IsTally = machine is TallyMachine;
         Answers ??= machine is TallyMachine ? null : new SameAnswers(this);
         server.Apply = new SimApplyStage(
@@ -254,6 +253,11 @@ public sealed partial class SimWorld
     // after a crash.
     private void Fall(SimServer server, string reason)
     {
+        if (TryStopOutdated(server, reason))
+        {
+            return;
+        }
+
         // It is also right on a full disk, where a server cannot begin anything.
         bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None;
         if (Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)

@@ -58,7 +58,7 @@ public sealed partial class SimWorld
     /// </summary>
     internal SameAnswers? Answers { get; private set; }
 
-    /// <summary>A state machine that is asked only which commands it accepts.</summary>
+    /// <summary>A state machine of the newest version, which is asked only which commands it accepts.</summary>
     internal IStateMachine? Validator { get; private set; }
 
     // WithWorkload may set only how many requests are made, and leave their content to the options.
@@ -74,7 +74,7 @@ public sealed partial class SimWorld
     internal SimRequest Call(int server, ServerRequest request, bool mayBeMalformed = false)
     {
         ServerRequest asked = request;
-        Watched(() => asked = InWordsOfWorkload(request, mayBeMalformed));
+        Watched(() => asked = AsFromNewCode(ServerOf(server), InWordsOfWorkload(request, mayBeMalformed)));
         return Request(server, asked);
     }
 

@@ -116,6 +116,7 @@ public sealed partial class SimWorld
             new Handover(this, _injector, planned).Begin();
         }
 
+        new MachineUpgrade(this, _injector, planned).Begin();
         _workload.Begin();
         Stage?.Script.Begin(duration);
     }

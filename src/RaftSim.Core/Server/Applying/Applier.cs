@@ -63,12 +63,21 @@ internal sealed class Applier
     /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
     public bool IsAdopting => _adopting is not null;
 
+    /// <summary>Why the server must stop, if its state machine is too old. Nothing is applied after that.</summary>
+    public string? Outdated => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
+        ? $"{_self.Options.Name} has version {_self.CodeVersion} of the state machine, but the cluster has used version "
+            + $"{State.UsedVersion}: upgrade this server"
+        : null;
+
     /// <summary>Handles committed entries, in log order. <see cref="Flush"/> must follow.</summary>
     public void Commit(ReadOnlySpan<LogEntry> entries)
     {
         foreach (ref readonly LogEntry entry in entries)
         {
-            Commit(entry);
+            if (Outdated is null)
+            {
+                Commit(entry);
+            }
         }
     }
 
@@ -223,6 +232,11 @@ internal sealed class Applier
         }
 
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
+        if (Outdated is not null)
+        {
+            return;
+        }
+
         if (effect == CommandEffect.ForStateMachine)
         {
             HandOver(forStateMachine, pending);

@@ -30,6 +30,9 @@ public abstract record ClusterCommand
 
     /// <summary>The leader's <see cref="ClusterState.Clock"/>; zero if that has not started, or the command needs none.</summary>
     internal Duration Clock { get; init; }
+
+    /// <summary>The <see cref="IStateMachine.CodeVersion"/> that a server needs to apply the command.</summary>
+    internal int RequiredVersion { get; init; }
 }
 
 /// <summary>Passes the time to a state machine that waits for it, when no other command does.</summary>

@@ -36,6 +36,9 @@ public sealed class ClusterState
     /// <summary>What is added to the log's indexes for the state machine and its callers. Only a restore raises it.</summary>
     internal ulong IndexShift { get; private set; }
 
+    /// <summary>The highest <see cref="IStateMachine.CodeVersion"/> that a command or a restored state has required.</summary>
+    internal int UsedVersion { get; private set; }
+
     /// <summary>The named values of the cluster.</summary>
     internal RecordTable Records { get; } = new();
 
@@ -85,6 +88,9 @@ public sealed class ClusterState
     /// <summary>Advances <see cref="Clock"/>, if the time is later.</summary>
     internal void Advance(Duration clock) => Clock = clock > Clock ? clock : Clock;
 
+    /// <summary>Raises <see cref="UsedVersion"/>, if the version is higher.</summary>
+    internal void Use(int version) => UsedVersion = Math.Max(UsedVersion, version);
+
     /// <summary>Lets time and indexes continue above those of a saved state that is committed at an index.</summary>
     internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
     {
@@ -102,6 +108,7 @@ public sealed class ClusterState
         ClusterTime = manifest.ClusterTime;
         Clock = manifest.Clock;
         IndexShift = manifest.IndexShift;
+        UsedVersion = manifest.UsedVersion;
         Records.Restore(manifest.Records, manifest.RecordsIndex);
     }
 

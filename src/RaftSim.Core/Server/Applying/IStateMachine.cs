@@ -24,6 +24,18 @@ public interface IStateMachine
     void ValidateCommand(ReadOnlyMemory<byte> command) { }
 
     /// <summary>
+    /// The version of this code, a constant that is raised with each new kind of command. A server is not admitted, and stops, if
+    /// its version is lower than one that a command of the cluster has required. Default: 0.
+    /// </summary>
+    int CodeVersion => 0;
+
+    /// <summary>
+    /// Returns the lowest <see cref="CodeVersion"/> that can apply a valid command. The command is refused until every server has
+    /// that version. The rules of <see cref="ValidateCommand"/> apply. Default: 0, for any version.
+    /// </summary>
+    int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
+
+    /// <summary>
     /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as the end
     /// of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>

@@ -59,6 +59,7 @@ public sealed class ReplicatedState
     public CommandEffect Apply(ClusterCommand command, LogIndex index, Term term, out AppliedEntry entry)
     {
         Cluster.Advance(command?.Clock ?? Duration.Zero);
+        Cluster.Use(command?.RequiredVersion ?? 0);
         switch (command)
         {
             case UserCommand user:
@@ -171,6 +172,7 @@ public sealed class ReplicatedState
             Records = [.. Cluster.Records.All],
             RecordsIndex = Cluster.Records.Index,
             Clock = Cluster.Clock,
+            UsedVersion = Cluster.UsedVersion,
             IndexShift = Cluster.IndexShift,
         }));
 

@@ -38,6 +38,12 @@ public abstract class SimpleStateMachine : IStateMachine
     public virtual void ValidateCommand(ReadOnlyMemory<byte> command) { }
 
     /// <inheritdoc/>
+    public virtual int CodeVersion => 0;
+
+    /// <inheritdoc/>
+    public virtual int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
+
+    /// <inheritdoc/>
     public virtual TimeSpan? WakeAt => null;
 
     /// <inheritdoc/>

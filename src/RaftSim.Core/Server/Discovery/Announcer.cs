@@ -43,5 +43,6 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         ConfiguredAddress = members.Places.AddressLeft(own),
         Intent = wish.Intent,
         CommandLevel = ClusterCommand.ClockLevel,
+        CodeVersion = self.CodeVersion,
     };
 }

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <summary>Admits servers to the cluster, on the leader: listed servers, former members, and others that ask.</summary>
 internal sealed class Admission(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state,
-    Compatibility compatibility, Discovery discovery, ConfigurationChanges changes, Removals removals)
+    Compatibility compatibility, CommandGate gate, Discovery discovery, ConfigurationChanges changes, Removals removals)
 {
     private const int NameLengthMax = 256;
 
@@ -36,7 +36,8 @@ internal sealed class Admission(
             return false;
         }
 
-        if (!isKnown && !MayJoinUnlisted(envelope, announcement, newcomer, now))
+        if (!HasVersion(envelope, announcement, newcomer)
+            || (!isKnown && !MayJoinUnlisted(envelope, announcement, newcomer, now)))
         {
             return false;
         }
@@ -77,6 +78,19 @@ internal sealed class Admission(
         }
 
         return isAdded;
+    }
+
+    // Rejects a server that would stop at a command in the log.
+    private bool HasVersion(in Envelope envelope, Announcement announcement, string newcomer)
+    {
+        if (announcement.CodeVersion >= gate.LowestAdmitted)
+        {
+            return true;
+        }
+
+        Reject(envelope, announcement, ReasonCode.OlderRelease, $"{newcomer} is not admitted: it has version "
+            + $"{announcement.CodeVersion} of the state machine, but the cluster has used version {gate.LowestAdmitted}");
+        return false;
     }
 
     // A server that votes as soon as it is added must have been stable before.

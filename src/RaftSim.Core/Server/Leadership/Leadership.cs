@@ -28,11 +28,13 @@ internal sealed class Leadership
         Autopilot = new LeaderAutopilot(self, identities, members, reports, _state);
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
         Removals = new Removals(self, members, callers, _configuration);
-        _admission = new Admission(self, events, members, outbox, _state, compatibility, discovery, _configuration, Removals);
+        CommandGate gate = new(self, members, _state);
+        _admission = new Admission(
+            self, events, members, outbox, _state, compatibility, gate, discovery, _configuration, Removals);
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
         Transfers = new Transfers(self, members, callers);
         _clock = new LeaderClock(self, _state, compatibility);
-        Proposer = new Proposer(self, callers, _state, compatibility, _clock, new CommandGate(self));
+        Proposer = new Proposer(self, callers, _state, compatibility, _clock, gate);
         _ticks = new Ticks(self, identities, applier, _clock, Proposer);
         RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
     }

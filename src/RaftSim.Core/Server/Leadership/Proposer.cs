@@ -19,7 +19,7 @@ internal sealed class Proposer(
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every command of a caller enters the log here, whatever was checked before.
-        if (gate.Objection(pending) is { } refusal)
+        if (gate.Objection(pending, ref command) is { } refusal)
         {
             callers.Complete(pending, refusal);
             return;

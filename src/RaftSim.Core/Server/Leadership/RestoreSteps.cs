@@ -39,8 +39,14 @@ internal sealed class RestoreSteps(
             return;
         }
 
-        proposer.Propose(pending,
-            new RestoreCommand(request.Step, request.Payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
+        bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
+        RestoreCommand step = new(request.Step, request.Payload)
+        {
+            Id = pending.Command,
+            Time = self.WallTimeAt(now),
+            RequiredVersion = commits ? restores.Current!.Manifest?.UsedVersion ?? 0 : 0,
+        };
+        proposer.Propose(pending, step, now);
     }
 
     /// <summary>

@@ -17,6 +17,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IApplyStage.Machine"/>
     public IStateMachine? Machine { get; init; }
 
+    /// <inheritdoc cref="IStateMachine.CodeVersion"/>
+    public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
+
     /// <summary>The server's id; none until the data folder has been read.</summary>
     public ServerId Id { get; private set; }
 

@@ -171,6 +171,9 @@ public sealed record Announcement
     /// </summary>
     public int CommandLevel { get; init; }
 
+    /// <summary>The sender's <see cref="IStateMachine.CodeVersion"/>.</summary>
+    internal int CodeVersion { get; init; }
+
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
     internal ServerAddress NotAt { get; init; }
 }

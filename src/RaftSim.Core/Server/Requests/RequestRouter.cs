@@ -268,13 +268,22 @@ internal sealed class RequestRouter(
         {
             table.Execute(pending, now);
         }
-        else if (!raft.Leader.IsNone && compatibility.ObjectionForLeader(pending.Request) is { } objection)
+        else if (!raft.Leader.IsNone)
+        {
+            Forward(pending, CommandGate.WithVersion(self, pending.Request), now);
+        }
+    }
+
+    private void Forward(PendingRequest pending, ServerRequest request, MonoTime now)
+    {
+        IConsensus raft = self.Raft;
+        if (compatibility.ObjectionForLeader(request) is { } objection)
         {
             callers.Complete(pending, objection);
         }
-        else if (!raft.Leader.IsNone && !HasRefused(raft.Leader, raft.Term, pending) && !followerReads.TryBegin(pending, now))
+        else if (!HasRefused(raft.Leader, raft.Term, pending) && !followerReads.TryBegin(pending, now))
         {
-            ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(pending.Request)) { Term = raft.Term };
+            ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(request)) { Term = raft.Term };
             if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
                 callers.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);

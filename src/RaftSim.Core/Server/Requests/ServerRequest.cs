@@ -77,6 +77,11 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
 
     /// <inheritdoc/>
     public override bool IsRepeatable => Session is not null;
+
+    /// <summary>The <see cref="IStateMachine.RequiredVersion"/> according to the server that forwards the request.</summary>
+    internal int RequiredVersion { get; init; }
+
+    internal override int Level => RequiredVersion > 0 ? ClusterCommand.ClockLevel : 0;
 }
 
 /// <summary>

@@ -56,7 +56,12 @@ internal sealed class SnapshotInstaller(
         SnapshotRestore restore = _restore!;
         restore.IsAtEnd = isLast;
         ReadOnlyMemory<byte> content = restore.Take(chunk[SnapshotFormat.ChunkHeaderBytes..]);
-        if (!content.IsEmpty)
+        if (restore.Manifest?.UsedVersion > self.CodeVersion)
+        {
+            applier.State.Use(restore.Manifest.UsedVersion);
+            shutdown.Fail(applier.Outdated!);
+        }
+        else if (!content.IsEmpty)
         {
             Memory<byte> bytes = MemoryMarshal.AsMemory(content);
             apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.Restore, Buffer: bytes));

@@ -29,4 +29,7 @@ public sealed record SnapshotManifest(
 
     /// <inheritdoc cref="ClusterState.IndexShift"/>
     internal ulong IndexShift { get; init; }
+
+    /// <inheritdoc cref="ClusterState.UsedVersion"/>
+    internal int UsedVersion { get; init; }
 }

@@ -41,6 +41,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     public sealed override void ValidateCommand(ReadOnlyMemory<byte> command) => ValidateCommand(Read<TCommand>(command));
 
     /// <inheritdoc/>
+    public sealed override int RequiredVersion(ReadOnlyMemory<byte> command) => RequiredVersion(Read<TCommand>(command));
+
+    /// <inheritdoc/>
     public sealed override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
         Serializer.Write(Apply(Read<TCommand>(entry.Payload), entry), result);
 
@@ -50,6 +53,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }
+
+    /// <inheritdoc cref="IStateMachine.RequiredVersion"/>
+    protected virtual int RequiredVersion(TCommand command) => 0;
 
     /// <summary>Applies one committed command, and returns the answer for its caller. An exception stops the server.</summary>
     /// <param name="command">The command.</param>

@@ -1,0 +1,54 @@
+namespace RaftSim.Simulation.Faults;
+
+/// <summary>
+/// Does the work of operators who install <see cref="SimOptions.UpgradedStateMachine"/> on one server after another, in the first
+/// half of a run. In half of all worlds, one server gets the old version again for a while. This is no fault.
+/// </summary>
+internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Duration duration)
+{
+    private static readonly Duration _downtime = Duration.Milliseconds(200);
+
+    private readonly Draw _draw = Draw.Of(world.Seed, Concern.MachineUpgrade);
+
+    /// <summary>Schedules all steps. Does nothing if there is only one version.</summary>
+    public void Begin()
+    {
+        if (world.Options.UpgradedStateMachine is null)
+        {
+            return;
+        }
+
+        bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500);
+        for (int i = 0; i < world.ServerCount; i++)
+        {
+            int server = i;
+            Duration at = _draw.At(server).Between(Draw.OnlyValue, duration / 10, duration / 2);
+            injector.Later(at, () => Install(server, isNew: true));
+            if (goesBack && server == _draw.Below(MachineUpgradeKey.Server, world.ServerCount))
+            {
+                Duration backAt = at + _draw.Between(MachineUpgradeKey.BackAfter, duration / 50, duration / 4);
+                injector.Later(backAt, () => Install(server, isNew: false));
+                injector.Later(backAt + (duration / 8), () => Install(server, isNew: true));
+            }
+        }
+    }
+
+    // A server that is down keeps the time of its restart.
+    private void Install(int server, bool isNew)
+    {
+        InstalledCode code = world.Servers[server].Code;
+        code.IsNewInstalled = isNew;
+        if (code.RunsNew != isNew)
+        {
+            world.Shutdown(server, () => injector.RestartLater(server, _downtime));
+        }
+    }
+
+    // The keys of the whole upgrade.
+    private static class MachineUpgradeKey
+    {
+        public const ushort GoesBack = 1;
+        public const ushort Server = 2;
+        public const ushort BackAfter = 3;
+    }
+}
