@@ -36,8 +36,8 @@ public interface IStateMachine
     int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
     /// <summary>
-    /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as the end
-    /// of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
+    /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as
+    /// the end of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>
     TimeSpan? WakeAt => null;
 
