@@ -27,7 +27,8 @@ public sealed class SlowQueryTests
         using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
         await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
-        Task<long>[] slow = [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
+        Task<long>[] slow =
+            [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
         await gate.WhenReachedAsync(slow.Length);
 
         await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
