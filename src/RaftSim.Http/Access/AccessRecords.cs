@@ -74,18 +74,27 @@ internal static class AccessRecords
     public const string TokenDeleted = Prefix + "deleted/token";
 
     // The default escapes each quote with six bytes, for web pages. No record is part of one.
-    private static readonly JsonSerializerOptions _json = new()
+    private static readonly AccessJson _json = new(new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    };
+    });
 
     /// <summary>Returns the value of a record.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
-    public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, _json);
+    public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, typeof(T), _json);
 
     /// <summary>Reads a record, and removes the prefix from its name.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
     public static Stored<T> Read<T>(ClusterRecord record, string prefix) => new(
-        record.Name[prefix.Length..], JsonSerializer.Deserialize<T>(record.Value.Span)!, record.CreateIndex, record.ModifyIndex);
+        record.Name[prefix.Length..],
+        (T)JsonSerializer.Deserialize(record.Value.Span, typeof(T), _json)!,
+        record.CreateIndex,
+        record.ModifyIndex);
 }
+
+/// <summary>Reads and writes the values of records without reflection.</summary>
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(StoredPolicy))]
+[JsonSerializable(typeof(StoredToken))]
+internal sealed partial class AccessJson : JsonSerializerContext;

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Http.Access;
+using RaftSim.Http.Ui;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Http.ApiCalls;
@@ -66,7 +67,7 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
         LabBody? asked;
         try
         {
-            asked = JsonSerializer.Deserialize<LabBody>(body.Bytes.Span);
+            asked = JsonSerializer.Deserialize(body.Bytes.Span, PageJson.Default.LabBody);
         }
         catch (JsonException)
         {
@@ -116,9 +117,10 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
         json.Bool("CanAdd", lab.CanAdd);
         json.EndObject();
     });
-
-    private sealed record LabBody(string? Action, string? Server);
 }
+
+/// <summary>The body of a request to the lab.</summary>
+internal sealed record LabBody(string? Action, string? Server);
 
 /// <summary>Puts the lab into a web server.</summary>
 internal static class LabEndpoints

@@ -200,8 +200,9 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
     {
         byte[] past = _latest?.PastVersion == _past.Version
             ? _latest.Past
-            : JsonSerializer.SerializeToUtf8Bytes(new { _past.States, _past.Events });
-        Sight sight = new(view.Time, JsonSerializer.SerializeToUtf8Bytes(view), past, _past.Version);
+            : JsonSerializer.SerializeToUtf8Bytes(new PastView(_past.States, _past.Events), PageJson.Default.PastView);
+        byte[] now = JsonSerializer.SerializeToUtf8Bytes(view, PageJson.Default.ClusterView);
+        Sight sight = new(view.Time, now, past, _past.Version);
         TaskCompletionSource<Sight> waiting;
         lock (_gate)
         {

@@ -90,12 +90,12 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
         }
     }
 
-    private byte[] AccessOf(ApiRequest request) => JsonSerializer.SerializeToUtf8Bytes(new
-    {
-        NeedsToken = calls.NeedTokens,
-        MayConfigure = request.Has(AccessRights.OperatorWrite),
-        MayManage = request.Has(AccessRights.Management),
-        HasLab = request.Context.RequestServices.GetService<EndpointDataSource>()?.Endpoints
-            .Any(static endpoint => endpoint.DisplayName is "/ui/lab") == true,
-    });
+    private byte[] AccessOf(ApiRequest request) => JsonSerializer.SerializeToUtf8Bytes(
+        new AccessView(
+            calls.NeedTokens,
+            MayConfigure: request.Has(AccessRights.OperatorWrite),
+            MayManage: request.Has(AccessRights.Management),
+            HasLab: request.Context.RequestServices.GetService<EndpointDataSource>()?.Endpoints
+                .Any(static endpoint => endpoint.DisplayName is "/ui/lab") == true),
+        PageJson.Default.AccessView);
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
 using RaftSim.Autopilot;
@@ -6,13 +8,28 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Binds options with .NET's binder. Before that, it checks for mistakes that the binder would skip silently or refuse
-/// without giving the rule: unknown keys and invalid values.
+/// Binds options as .NET's binder does, but also in a trimmed program. It reports the mistakes that the binder would skip
+/// silently or refuse without giving the rule: unknown keys and invalid values.
 /// </summary>
 internal sealed class ConfigurationBinding
 {
     // A program's whole configuration, passed by mistake, would have hundreds of unknown keys.
     private const int UnknownShownMax = 3;
+
+    // The types of single values, with the rule for their text if the converter's exception does not state it.
+    private static readonly Dictionary<Type, (TypeConverter Converter, string? Rule)> _values = new()
+    {
+        [typeof(string)] = (new StringConverter(), null),
+        [typeof(bool)] = (new BooleanConverter(), "must be true or false"),
+        [typeof(int)] = (new Int32Converter(), Range(int.MinValue, int.MaxValue)),
+        [typeof(long)] = (new Int64Converter(), Range(long.MinValue, long.MaxValue)),
+        [typeof(ulong)] = (new UInt64Converter(), Range(ulong.MinValue, ulong.MaxValue)),
+        [typeof(Duration)] = (new DurationConverter(), null),
+        [typeof(ServerId)] = (new ServerIdConverter(), null),
+        [typeof(ServerAddress)] = (new ServerAddressConverter(), null),
+        [typeof(ListedPeer)] = (new ListedPeerConverter(), null),
+        [typeof(IPEndPoint)] = (new IPEndPointConverter(), null),
+    };
 
     private readonly List<string> _problems = [];
 
@@ -23,48 +40,34 @@ internal sealed class ConfigurationBinding
     public static IReadOnlyList<string> Bind(IConfiguration section, RaftServerOptions options)
     {
         ConfigurationBinding binding = new();
-        binding.CheckObject(section, typeof(RaftServerOptions));
+        binding.Fill(section, new RaftServerOptions());
         if (binding._problems.Count == 0)
         {
-            (int peers, int join) = (options.Peers.Count, options.Join.Count);
-            section.Bind(options);
-
-            // The binder reads a list item by item, but an environment variable or a command line has all items in one
-            // text. It replaces a list from a file.
-            SetItems(section[nameof(RaftServerOptions.Peers)], options.Peers, peers);
-            SetItems(section[nameof(RaftServerOptions.Join)], options.Join, join);
+            binding.Fill(section, options);
         }
 
         return binding._problems;
     }
 
-    private static void SetItems<T>(string? text, IList<T> list, int kept)
+    private static string Range(Int128 min, Int128 max) => FormattableString.Invariant($"must be a number from {min} to {max}");
+
+    private static bool IsCode(Type type) =>
+        type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates) || type == typeof(IRaftEngine);
+
+    // The attribute makes a trimmed program keep the properties.
+    private T Fill<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(
+        IConfiguration section, T target)
+        where T : notnull
     {
-        if (string.IsNullOrEmpty(text))
-        {
-            return;
-        }
-
-        while (list.Count > kept)
-        {
-            list.RemoveAt(list.Count - 1);
-        }
-
-        foreach (string item in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-        {
-            list.Add((T)TypeDescriptor.GetConverter(typeof(T)).ConvertFromInvariantString(item)!);
-        }
-    }
-
-    private void CheckObject(IConfiguration section, Type type)
-    {
-        PropertyInfo[] settings = [.. type.GetProperties().Where(property => !IsCode(property.PropertyType))];
+        PropertyInfo[] settings =
+            [.. typeof(T).GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => !IsCode(property.PropertyType))];
+        object filled = target;
         List<string> unknown = [];
         foreach (IConfigurationSection entry in section.GetChildren())
         {
             if (Array.Find(settings, known => known.Name.Equals(entry.Key, StringComparison.OrdinalIgnoreCase)) is { } setting)
             {
-                Check(entry, setting.PropertyType);
+                Set(entry, filled, setting);
             }
             else
             {
@@ -79,67 +82,91 @@ internal sealed class ConfigurationBinding
             _problems.Add($"{string.Join(", ", unknown.Take(UnknownShownMax))}{more}: no such setting; the settings are "
                 + string.Join(", ", settings.Select(setting => setting.Name)));
         }
+
+        return (T)filled;
     }
 
-    private void Check(IConfigurationSection entry, Type type)
+    private void Set(IConfigurationSection entry, object target, PropertyInfo setting)
     {
-        bool hasKeys = entry.GetChildren().Any();
-        if (type == typeof(IList<ListedPeer>) || type == typeof(IList<ServerAddress>))
+        switch (setting.GetValue(target))
         {
-            foreach (IConfigurationSection item in entry.GetChildren())
-            {
-                Check(item, type.GenericTypeArguments[0]);
-            }
+            case IList<ListedPeer> peers:
+                AddItems(entry, peers, ReadPeer);
+                break;
+            case IList<ServerAddress> addresses:
+                AddItems(entry, addresses, Read<ServerAddress>);
+                break;
+            case IDictionary<string, string> pairs:
+                foreach (IConfigurationSection pair in RequireObject(entry).GetChildren())
+                {
+                    pairs[pair.Key] = Read<string>(pair)!;
+                }
+
+                break;
+            case TlsOptions tls:
+                Fill(RequireObject(entry), tls);
+                break;
+            case var current when setting.PropertyType == typeof(AutopilotConfig):
+                AutopilotConfig copy = (current as AutopilotConfig ?? AutopilotConfig.Default) with { };
+                setting.SetValue(target, Fill(RequireObject(entry), copy));
+                break;
+            default:
+                setting.SetValue(target, Read(entry, setting.PropertyType));
+                break;
         }
-        else if (hasKeys && (type == typeof(ListedPeer) || IsObject(type)))
+    }
+
+    // An environment variable or a command line has all items in one text. It replaces a list from a file.
+    private static void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
+    {
+        T[] listed = [.. entry.GetChildren().Select(read)];
+        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value)
+            ? listed
+            : entry.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Select(static text => (T)_values[typeof(T)].Converter.ConvertFromInvariantString(text)!);
+        foreach (T item in items)
         {
-            CheckObject(entry, type);
+            list.Add(item);
         }
-        else if (IsObject(type) || type == typeof(IDictionary<string, string>))
-        {
-            Require(hasKeys || string.IsNullOrEmpty(entry.Value), entry, "must be an object, with a key for each value");
-        }
-        else if (hasKeys)
+    }
+
+    private ListedPeer ReadPeer(IConfigurationSection item) =>
+        item.GetChildren().Any() ? Fill(item, default(ListedPeer)) : Read<ListedPeer>(item);
+
+    private T? Read<T>(IConfigurationSection entry) => Read(entry, typeof(T)) is T value ? value : default;
+
+    // Returns null for a missing or invalid value. A type without an empty text does not allow a missing value.
+    private object? Read(IConfigurationSection entry, Type type)
+    {
+        if (entry.GetChildren().Any())
         {
             _problems.Add($"{entry.Path}: must be a single value");
+            return null;
         }
-        else if (type != typeof(string))
-        {
-            CheckText(entry, type);
-        }
-    }
 
-    private void CheckText(IConfigurationSection entry, Type type)
-    {
-        string rule = "";
+        (TypeConverter converter, string? rule) = _values[type];
         try
         {
-            _ = TypeDescriptor.GetConverter(type).ConvertFromInvariantString(entry.Value ?? "");
+            object? value = converter.ConvertFromInvariantString(entry.Value ?? "");
+            return entry.Value is null ? null : value;
         }
         catch (Exception e) when (e is FormatException or ArgumentException)
         {
-            rule = Type.GetTypeCode(type) switch
-            {
-                TypeCode.Boolean => "must be true or false",
-                TypeCode.Object => e.Message,
-                _ => $"must be a number from {Limit(nameof(int.MinValue))} to {Limit(nameof(int.MaxValue))}",
-            };
+            Report(entry, rule ?? e.Message);
+            return null;
         }
-
-        Require(rule.Length == 0, entry, rule);
-
-        object? Limit(string name) => type.GetField(name)!.GetValue(null);
     }
 
-    private void Require(bool holds, IConfigurationSection entry, string rule)
+    private IConfigurationSection RequireObject(IConfigurationSection entry)
     {
-        if (!holds)
+        if (!entry.GetChildren().Any() && !string.IsNullOrEmpty(entry.Value))
         {
-            _problems.Add($"{entry.Path} {(entry.Value is null ? "null" : $"\"{entry.Value}\"")}: {rule}");
+            Report(entry, "must be an object, with a key for each value");
         }
+
+        return entry;
     }
 
-    private static bool IsObject(Type type) => type == typeof(AutopilotConfig) || type == typeof(TlsOptions);
-
-    private static bool IsCode(Type type) => type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates);
+    private void Report(IConfigurationSection entry, string rule) =>
+        _problems.Add($"{entry.Path} {(entry.Value is null ? "null" : $"\"{entry.Value}\"")}: {rule}");
 }

@@ -14,7 +14,7 @@ internal sealed class IPEndPointConverter : TypeConverter
     /// <summary>Registers the converter for the whole process, unless the program has its own.</summary>
     public static void Register()
     {
-        if (!TypeDescriptor.GetConverter(typeof(IPEndPoint)).CanConvertFrom(typeof(string)))
+        if (!TypeDescriptor.GetAttributes(typeof(IPEndPoint)).OfType<TypeConverterAttribute>().Any())
         {
             TypeDescriptor.AddAttributes(typeof(IPEndPoint), new TypeConverterAttribute(typeof(IPEndPointConverter)));
         }

@@ -11,11 +11,10 @@ namespace RaftSim.Runtime;
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Size">Bytes of <c>state.bin</c>.</param>
 /// <param name="StateMachine">The <see cref="IStateMachine.SnapshotName"/>.</param>
-internal sealed record ArchiveMeta(int Version, string ID, ulong Index, ulong Term, long Size, string StateMachine)
+/// <param name="Format">The format of the archive. Those of format 1 do not name it.</param>
+internal sealed record ArchiveMeta(
+    int Version, string ID, ulong Index, ulong Term, long Size, string StateMachine, int Format = 1)
 {
-    /// <summary>The format of the archive. Those of format 1 do not name it.</summary>
-    public int Format { get; init; } = 1;
-
     /// <summary>The time when the state was saved; <see langword="null"/> if the ID does not contain it.</summary>
     [JsonIgnore]
     public DateTimeOffset? Created =>
@@ -31,8 +30,10 @@ internal sealed record ArchiveMeta(int Version, string ID, ulong Index, ulong Te
         last.Index.Value,
         last.Term.Value,
         size,
-        stateMachine)
-    {
-        Format = SnapshotArchive.Format,
-    };
+        stateMachine,
+        SnapshotArchive.Format);
 }
+
+/// <summary>Reads and writes <c>meta.json</c> without reflection.</summary>
+[JsonSerializable(typeof(ArchiveMeta))]
+internal sealed partial class ArchiveJson : JsonSerializerContext;

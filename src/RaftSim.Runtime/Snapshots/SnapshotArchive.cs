@@ -49,9 +49,9 @@ internal static class SnapshotArchive
     /// <summary>Writes an archive. <paramref name="state"/> is all of <c>state.bin</c>, from its beginning.</summary>
     public static async Task WriteAsync(ArchiveMeta meta, Stream state, Stream archive, CancellationToken cancellation)
     {
-        JsonNode members = JsonSerializer.SerializeToNode(meta)!;
+        JsonNode members = JsonSerializer.SerializeToNode(meta, ArchiveJson.Default.ArchiveMeta)!;
         members[StopsNomad] = "an archive of RaftSim, which Nomad cannot restore";
-        byte[] metaJson = JsonSerializer.SerializeToUtf8Bytes(members);
+        byte[] metaJson = Encoding.UTF8.GetBytes(members.ToJsonString());
         state.Position = 0;
         byte[] stateSum = await SHA256.HashDataAsync(state, cancellation).ConfigureAwait(false);
         byte[] sums = Encoding.ASCII.GetBytes(
@@ -144,7 +144,7 @@ internal static class SnapshotArchive
         byte[] head = new byte[HeadBytes];
         state.Position = 0;
         int read = await state.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
-        ArchiveMeta meta = JsonSerializer.Deserialize<ArchiveMeta>(metaJson)
+        ArchiveMeta meta = JsonSerializer.Deserialize(metaJson, ArchiveJson.Default.ArchiveMeta)
             ?? throw new FormatException("meta.json is empty");
         Require(
             read == HeadBytes && head.AsSpan().StartsWith(Magic),

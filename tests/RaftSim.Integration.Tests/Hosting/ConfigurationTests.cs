@@ -72,6 +72,18 @@ public sealed class ConfigurationTests
         Assert.True(AutopilotConfig.Default.CleanupDeadServers, "the shared defaults were changed");
     }
 
+    // Goal: no setting has a type that the binding does not know. It reports each of these values, or reads it.
+    [Fact]
+    public void Every_setting_has_a_known_type()
+    {
+        (string Prefix, Type Type)[] objects =
+            [("", typeof(RaftServerOptions)), ("Tls:", typeof(TlsOptions)), ("InitialAutopilot:", typeof(AutopilotConfig))];
+        IConfiguration all = new ConfigurationBuilder().AddInMemoryCollection(objects.SelectMany(one => one.Type.GetProperties()
+            .Select(setting => KeyValuePair.Create(one.Prefix + setting.Name, (string?)"?")))).Build();
+
+        Assert.Contains("Tls:Rpc \"?\": must be true or false", ConfigurationBinding.Bind(all, new RaftServerOptions()));
+    }
+
     // Goal: a value that cannot be bound stops the program with one line that names the key, the value and the rule.
     [Theory]
     [InlineData("""{ "ElectionTimeout": "soon" }""", "Raft:ElectionTimeout \"soon\"" + DurationRule)]
