@@ -68,8 +68,8 @@ public sealed class EveryCheckerTests
         ["workload"] = typeof(OwnMachineTests),
     };
 
-    // These observe a world like checkers, but never report a violation.
-    private static readonly string[] Watchers = ["registry", "states", "times"];
+    // These observe a world like checkers, but never report a violation under their own names.
+    private static readonly string[] Watchers = ["registry", "states", "times", "service"];
 
     // Goal: the list above is complete. It contains exactly the names that the code uses for causes of a failed run.
     [Fact]
