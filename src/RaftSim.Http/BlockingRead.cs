@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftSim.Http.Go;
-using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using RaftSim.Runtime;
 
 namespace RaftSim.Http.Access;
 

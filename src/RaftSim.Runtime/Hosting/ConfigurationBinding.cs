@@ -59,8 +59,8 @@ internal sealed class ConfigurationBinding
         IConfiguration section, T target)
         where T : notnull
     {
-        PropertyInfo[] settings =
-            [.. typeof(T).GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => !IsCode(property.PropertyType))];
+        PropertyInfo[] properties = typeof(T).GetProperties(BindingFlags.Public | BindingFlags.Instance);
+        PropertyInfo[] settings = Array.FindAll(properties, property => !IsCode(property.PropertyType));
         object filled = target;
         List<string> unknown = [];
         foreach (IConfigurationSection entry in section.GetChildren())
