@@ -37,6 +37,9 @@ internal enum SimEventKind : byte
 
     /// <summary>A server is refused a connection; the slot is the number of the other server.</summary>
     Refused = 10,
+
+    /// <summary>The leader's job does its next step, on all servers.</summary>
+    Job = 11,
 }
 
 /// <summary>A future event.</summary>

@@ -50,6 +50,12 @@ public sealed record SimOptions
     /// </summary>
     public Workload? Workload { get; init; }
 
+    /// <summary>
+    /// Stands for a job that runs on the leader: returns the command for a fencing number, or no bytes for none. Each server with
+    /// a tenure sends it every 200 ms, even while it is paused. Default: no job.
+    /// </summary>
+    public Func<ulong, byte[]>? LeaderJob { get; init; }
+
     /// <summary>Changes the options of a server, by its number, before it starts. Default: leaves them as they are.</summary>
     public Func<int, ServerOptions, ServerOptions> Configure { get; init; } = (_, options) => options;
 

@@ -108,6 +108,9 @@ public sealed partial class SimWorld
             case SimEventKind.Workload:
                 _workload!.Next();
                 break;
+            case SimEventKind.Job:
+                Jobs!.Next();
+                break;
             case SimEventKind.Fault:
                 _injector!.Strike(next.Slot);
                 break;
@@ -287,6 +290,7 @@ public sealed partial class SimWorld
         if (server.IsObserved)
         {
             Record?.Stepped(server);
+            Jobs?.Stepped(server);
         }
 
         if (server.Node!.IsReadyToStop)

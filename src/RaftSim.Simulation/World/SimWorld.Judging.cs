@@ -182,7 +182,7 @@ public sealed partial class SimWorld
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         Watches = new Watches(Order.InLog),
-        _reconnections = new Reconnections(this),
+        _reconnections = new Reconnections(this), .. StartJobs(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];
 

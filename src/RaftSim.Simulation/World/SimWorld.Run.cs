@@ -83,6 +83,7 @@ public sealed partial class SimWorld
                 _liveness = new Liveness(this);
                 _liveness.Check();
                 Wakes.Require(this);
+                Jobs?.RequireRun();
             }
 
             RequireLogs();
@@ -136,6 +137,7 @@ public sealed partial class SimWorld
     {
         _injector?.Stop();
         _workload?.Stop();
+        Jobs?.Quiet();
         EndCopies();
         Record?.Settled();
         Network.Options = LinkOptions.Calm;

@@ -32,6 +32,7 @@ public sealed class EveryCheckerTests
         ["leader-append-only"] = typeof(RaftCheckerTests),
         ["leader-completeness"] = typeof(RaftCheckerTests),
         ["linearizability"] = typeof(LinearizabilityTests),
+        ["leader-jobs"] = typeof(LeaderJobTests),
         ["leaders-stay"] = typeof(LivenessUnderFaultsTests),
         ["lease-promises"] = typeof(LeasePromisesTests),
         ["liveness"] = typeof(PlantedDefectTests),

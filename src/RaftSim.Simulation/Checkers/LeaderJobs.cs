@@ -1,0 +1,105 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>A server that runs a leader's job, after one of its steps.</summary>
+/// <param name="Server">The server.</param>
+/// <param name="FencingNumber">The number of the run.</param>
+/// <param name="Status">The server's status.</param>
+internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftStatus Status)
+{
+    /// <summary>The index in the log that callers know as <see cref="FencingNumber"/>.</summary>
+    public LogIndex Entry { get; init; }
+
+    /// <summary>The last entry that the server's state machine has applied.</summary>
+    public LogIndex Applied { get; init; }
+
+    /// <summary>Whether the server was asked to stop.</summary>
+    public bool IsStopping { get; init; }
+
+    /// <summary>How long the tenure lasts without a further confirmation, by the server's clock.</summary>
+    public Duration Left { get; init; }
+
+    /// <summary>The server's election timeout.</summary>
+    public Duration ElectionTimeout { get; init; }
+}
+
+/// <summary>Checks the promises to a leader's job, which docs/SERVICES.md lists.</summary>
+/// <param name="history">The committed log.</param>
+internal sealed class LeaderJobs(CommitHistory history) : IChecker
+{
+    private readonly List<Run> _runs = [];
+
+    /// <inheritdoc/>
+    public string Name => "leader-jobs";
+
+    /// <inheritdoc/>
+    public bool? HasJudged => _runs.Count > 0;
+
+    /// <summary>Judges a job that runs at a real time.</summary>
+    public void Runs(in JobSight seen, Duration now)
+    {
+        RaftStatus status = seen.Status;
+        Require(status.Role == RaftRole.Leader, seen, "does not lead");
+        Require(status.TransferTarget.IsNone && !seen.IsStopping, seen, "hands over its leadership or stops");
+        Require(seen.Left > Duration.Zero && seen.Left <= seen.ElectionTimeout, seen, "its tenure is over or too long");
+        Require(seen.Entry > LogIndex.Zero && seen.Entry <= history.Last && history.EntryAt(seen.Entry).Term == status.Term,
+            seen, "that is not the index of a committed entry of its term");
+        foreach (RestoreHistory.Restored restored in history.Restores.Committed)
+        {
+            Require(restored.Index < seen.Entry || restored.Index > status.HandedOut, seen, "a state was restored since");
+        }
+
+        bool isNew = true;
+        foreach (Run run in _runs)
+        {
+            isNew &= run.FencingNumber != seen.FencingNumber || run.Term != status.Term;
+
+            // The slowest clock needs less than an election timeout for a whole tenure.
+            if (run.Term > status.Term && now + seen.Left > run.BeganAt + seen.ElectionTimeout)
+            {
+                Require(false, seen, $"the job of term {run.Term} began {now - run.BeganAt} ago, and {seen.Left} are left");
+            }
+        }
+
+        if (isNew)
+        {
+            Begins(seen, now);
+        }
+    }
+
+    private void Begins(in JobSight seen, Duration now)
+    {
+        foreach (Run run in _runs)
+        {
+            if (run.Term <= seen.Status.Term ? run.FencingNumber >= seen.FencingNumber : run.FencingNumber <= seen.FencingNumber)
+            {
+                Require(false, seen, $"a job of term {run.Term} had {run.FencingNumber}");
+            }
+        }
+
+        for (LogIndex index = seen.Applied.Next; index < seen.Entry; index = index.Next)
+        {
+            LogEntry entry = history.EntryAt(index);
+            if (entry.Kind == EntryKind.Command && WireCodec.DecodeCommand(entry.Payload) is UserCommand or SessionCommand)
+            {
+                Require(false, seen, $"its state machine has not applied index {index}");
+            }
+        }
+
+        _runs.Add(new Run(seen.Status.Term, seen.FencingNumber, now));
+    }
+
+    private void Require(bool isSo, in JobSight seen, string otherwise)
+    {
+        if (!isSo)
+        {
+            throw new ViolationException(Name, $"server {seen.Server} runs the leader's job in term {seen.Status.Term} with the "
+                + $"fencing number {seen.FencingNumber}, but {otherwise}");
+        }
+    }
+
+    private readonly record struct Run(Term Term, ulong FencingNumber, Duration BeganAt);
+}
