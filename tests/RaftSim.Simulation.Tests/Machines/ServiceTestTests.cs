@@ -176,7 +176,6 @@ public sealed class ServiceTestTests
     {
         private int _count;
 
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(++_count, 3);
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Assert.InRange(++_count, 1, 3);
     }
 }
