@@ -8,6 +8,7 @@ namespace RaftSim.Conformance;
 /// An alarm that publishes events: those that a command asks for, and "rang". The events of a command are "0", "1", and so on,
 /// filled up with spaces.
 /// </summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Performance", "CA1852", Justification = "Another project derives from it.")]
 internal class NewsMachine : AlarmMachine
 {
     public static byte[] Tell(int events = 1, int bytes = 0, long ringAfterMilliseconds = 3_600_000) =>

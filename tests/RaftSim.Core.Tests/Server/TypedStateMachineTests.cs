@@ -121,7 +121,7 @@ public sealed partial class TypedStateMachineTests
         : TypedStateMachine<Dictionary<string, int>, Command, int, string, int?>(context ?? Json.Default, [])
     {
         protected override void ValidateCommand(Command command) =>
-            ArgumentOutOfRangeException.ThrowIfNegative((command as Put)?.Count ?? 0);
+            ArgumentOutOfRangeException.ThrowIfNegative((command as Put)?.Count ?? 0, nameof(command));
 
         protected override int Apply(Command command, in AppliedEntry entry) =>
             command is Put put ? State[put.Key] = put.Count : Apply(((All)command).Parts[0], entry);

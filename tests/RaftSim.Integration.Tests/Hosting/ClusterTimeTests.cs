@@ -28,7 +28,7 @@ public sealed class ClusterTimeTests
     [ClassData(typeof(Engines))]
     public async Task Indexes_and_time_continue_in_a_new_cluster(string engine)
     {
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         Alarm last = new(0, 0, 0, 0);
         await using (LocalCluster old = await StartAsync(engine, 1, null))
         {
@@ -42,7 +42,7 @@ public sealed class ClusterTimeTests
 
         using TemporaryFolder folder = new();
         await using LocalCluster cluster = await StartAsync(engine, 1, folder.Path);
-        using MemoryStream state = new();
+        await using MemoryStream state = new();
         archive.Position = 0;
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(cluster.Servers[0], meta, state, default));

@@ -63,7 +63,7 @@ public sealed class CodeVersionTests
     [Fact]
     public async Task An_archive_requires_the_version_that_it_has_used()
     {
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         await using (ServerHost source = Quick.Alone(new VersionedMachine(2)))
         {
             await source.StartAsync();
@@ -80,7 +80,7 @@ public sealed class CodeVersionTests
             await using ServerHost target = Quick.Alone(new VersionedMachine(version));
             await target.StartAsync();
             await using ClientSession session = await new RaftClient(target).OpenSessionAsync().WaitAsync(Quick.SafetyNet);
-            using MemoryStream state = new();
+            await using MemoryStream state = new();
             archive.Position = 0;
             ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
             ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);

@@ -56,7 +56,7 @@ public sealed class LeaderJobTests
     [ClassData(typeof(Engines))]
     public async Task Numbers_continue_after_a_restore_into_a_new_cluster(string engine)
     {
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         Run last;
         await using (LocalCluster old = await StartAsync(engine, 1))
         {
@@ -130,7 +130,7 @@ public sealed class LeaderJobTests
         Assert.True(done.IsCurrent && !brief.Reader.TryPeek(out _));
 
         // A restore ends all tenures.
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
         await RestoreAsync(server, archive);
         Tenure again = await brief.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
@@ -158,7 +158,7 @@ public sealed class LeaderJobTests
 
     private static async Task RestoreAsync(IOperator server, MemoryStream archive)
     {
-        using MemoryStream state = new();
+        await using MemoryStream state = new();
         archive.Position = 0;
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(server, meta, state, default));

@@ -24,7 +24,7 @@ public sealed class SlowQueryTests
             engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await using ClientSession session = await ClientSession.OpenAsync([leader]).WaitAsync(Quick.SafetyNet);
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
         await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
         Task<long>[] slow =
@@ -33,7 +33,7 @@ public sealed class SlowQueryTests
 
         await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
         await RequireEverywhereAsync(2);
-        using MemoryStream state = new();
+        await using MemoryStream state = new();
         archive.Position = 0;
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(leader, meta, state, default));

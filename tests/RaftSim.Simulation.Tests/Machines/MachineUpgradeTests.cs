@@ -163,7 +163,7 @@ public sealed class MachineUpgradeTests
         public override int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
         public override void ValidateCommand(ReadOnlyMemory<byte> command) =>
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(validates ? command.Span[0] : 0, CodeVersion);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(validates ? command.Span[0] : 0, CodeVersion, nameof(command));
     }
 
     private sealed class Claiming(Func<int> version) : VersionedMachine(1)
