@@ -105,7 +105,7 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
         if (reply.IsLost)
         {
             bool isTooMuch = due.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
-                || due.Sum(static batch => batch.CountBytes()) > EventBuffer.BytesMax;
+                || due.SelectMany(static batch => batch.Events).Sum(static data => (long)data.Length) > EventBuffer.BytesMax;
             if (!isRestored && !isTooMuch && inLog(after) >= _servers[server].Snapshot)
             {
                 throw Broken(server, $"ended {watch} without a cause");
