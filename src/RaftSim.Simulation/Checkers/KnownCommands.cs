@@ -26,7 +26,7 @@ internal static class KnownCommands
     public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
     {
         // A new version may refuse commands that the old one has accepted. It must still apply them.
-        if (server.Code.RunsNew || !SessionMachine.IsForMachine(entry, default))
+        if (server.Code.RunsNew || entry is not { Restore: null, IsTick: false, Session: null or { Verb: SessionVerb.Propose } })
         {
             return;
         }

@@ -9,12 +9,14 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// </summary>
 public sealed class IndependentCheckerTests
 {
-    // The members that checkers may call. They look up or decode the data of a server, and decide nothing.
+    // The members that checkers may call. They look up or decode the data of a server, or ask the user's state machine.
     private static readonly string[] _lookUps =
     [
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
         "ISnapshotSink.Commit", "ISnapshotSink.Write",
+        "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
+        "IStateMachine.get_WakeAt",
         "RaftNode.EntryAt",
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
