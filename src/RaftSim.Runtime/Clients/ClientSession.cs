@@ -117,13 +117,9 @@ public sealed class ClientSession : IAsyncDisposable
     /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
     /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
-    public async Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
-        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = serializer.ToBytes(command);
-        return serializer.Read<TAnswer>(await ApplyAsync(bytes, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
+        RaftClient.AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
     /// <summary>
     /// Has a command applied once, like <c>ApplyAsync</c>, without an exception for errors. The answer is a

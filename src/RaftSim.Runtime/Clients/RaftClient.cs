@@ -126,13 +126,9 @@ public sealed class RaftClient(IOperator server)
     /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
     /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
-    public async Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
-        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = serializer.ToBytes(command);
-        return serializer.Read<TAnswer>(await ApplyAsync(bytes, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
+        AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
     /// <summary>Asks the state machine a typed query. The read is linearizable.</summary>
     /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
@@ -142,13 +138,9 @@ public sealed class RaftClient(IOperator server)
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
-    public async Task<TResult> QueryAsync<TQuery, TResult>(
-        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = serializer.ToBytes(query);
-        return serializer.Read<TResult>(await QueryAsync(bytes, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<TResult> QueryAsync<TQuery, TResult>(
+        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
+        AskTypedAsync<TQuery, TResult>(query, serializer, QueryAsync, cancellationToken);
 
     /// <summary>Asks the state machine of this server a typed query. The answer may be old.</summary>
     /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
@@ -158,13 +150,9 @@ public sealed class RaftClient(IOperator server)
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
-    public async Task<TResult> QueryStaleAsync<TQuery, TResult>(
-        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = serializer.ToBytes(query);
-        return serializer.Read<TResult>(await QueryStaleAsync(bytes, cancellationToken).ConfigureAwait(false));
-    }
+    public Task<TResult> QueryStaleAsync<TQuery, TResult>(
+        TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
+        AskTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
 
     /// <summary>Opens a client session, whose commands are applied once, even if they have to be sent again.</summary>
     /// <param name="options">Settings; <see langword="null"/> for the defaults.</param>
@@ -205,6 +193,17 @@ public sealed class RaftClient(IOperator server)
             ErrorReply error => throw RaftRequestException.Of(error),
             _ => throw new InvariantException($"{reply.GetType().Name} came in place of {typeof(TReply).Name}"),
         };
+
+    /// <summary>Makes a call that takes and returns bytes with a typed command or query.</summary>
+    /// <typeparam name="TRequest">The type of the command or query.</typeparam>
+    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    internal static async Task<TResult> AskTypedAsync<TRequest, TResult>(
+        TRequest request, RaftSerializer serializer,
+        Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> ask, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        return serializer.Read<TResult>(await ask(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
+    }
 
     /// <summary>Throws if every server would refuse the request because of its size.</summary>
     internal static void CheckSize(ServerRequest request)

@@ -67,7 +67,8 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
 
         Require(entry.ClusterTime >= _last.Time, observation, "the time has gone back");
         Require(entry.IndexShift == _shifts[^1].Shift, observation, "its index does not follow from the last restore");
-        if (_bound is var (ahead, index) && TimeOf(entry.ClusterTime) - now() > ahead + _rounding && areClocksInBounds())
+        if (_bound is var (ahead, index) && Duration.FromTimeSpan(entry.ClusterTime) - now() > ahead + _rounding
+            && areClocksInBounds())
         {
             Require(false, observation, $"more time has passed for the cluster than in reality since index {index}");
         }
@@ -83,19 +84,18 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         // In a session, the command may come from an earlier request.
         if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
         {
-            Duration ahead = TimeOf(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
+            Duration ahead = Duration.FromTimeSpan(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
             _bound = _bound?.Ahead <= ahead ? _bound : (ahead, reply.Index);
         }
     }
-
-    private static Duration TimeOf(TimeSpan time) => new(time.Ticks * TimeSpan.NanosecondsPerTick);
 
     private void Require(bool isSo, in AppliedObservation seen, string otherwise)
     {
         if (!isSo)
         {
             throw new ViolationException(Name, $"server {seen.Server} applied index {seen.Entry.Index} as "
-                + $"{seen.Entry.Index + seen.Entry.IndexShift} at the time {TimeOf(seen.Entry.ClusterTime)}, but {otherwise}");
+                + $"{seen.Entry.Index + seen.Entry.IndexShift} at the time {Duration.FromTimeSpan(seen.Entry.ClusterTime)}, "
+                + $"but {otherwise}");
         }
     }
 }

@@ -15,7 +15,7 @@ internal static class Wakes
     public static void Require(SimWorld world)
     {
         if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due
-            || due.Ticks > (world.Node(leader).State.Clock.Nanos / TimeSpan.NanosecondsPerTick) + HorizonTicks)
+            || due.Ticks > world.Node(leader).State.Clock.ToTimeSpan().Ticks + HorizonTicks)
         {
             return;
         }

@@ -15,7 +15,6 @@ internal sealed class Gossip
     private static readonly Duration _spreadInterval = Duration.Milliseconds(500);
     private static readonly Duration _exchangeInterval = Duration.Seconds(60);
     private static readonly Duration _reconnectInterval = Duration.Seconds(30);
-    private static readonly Duration _probeInterval = Duration.Seconds(5);
 
     private readonly AgentProcess _process;
     private readonly Wires _wires;
@@ -83,7 +82,7 @@ internal sealed class Gossip
 
     private void Begin(Func<Duration, Duration> firstOf, bool isMidway)
     {
-        new Prober(_process, Members, _wires).Begin(Agenda.Now + firstOf(_probeInterval), isMidway);
+        new Prober(_process, Members, _wires).Begin(Agenda.Now + firstOf(Prober.Interval), isMidway);
         Every(_spreadInterval, Pass);
         Every(_exchangeInterval, () => Array.ForEach(Agenda.Pick(Members.Others(GossipStatus.Alive), 1), Exchange));
         Every(_reconnectInterval, Reconnect);

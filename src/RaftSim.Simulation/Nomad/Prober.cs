@@ -11,12 +11,14 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
 {
     private const int Helpers = 3;
 
-    private static readonly Duration _interval = Duration.Seconds(5);
     private static readonly Duration _directTimeout = Duration.Seconds(3);
 
     private Queue<int> _round = [];
     private bool _isBusy;
     private bool _isDue;
+
+    /// <summary>The time between two probes.</summary>
+    public static Duration Interval { get; } = Duration.Seconds(5);
 
     /// <summary>Starts to probe.</summary>
     /// <param name="first">The time of the first probe.</param>
@@ -25,7 +27,7 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
     {
         int[] others = [.. members.Others(GossipStatus.Suspect)];
         _round = new(process.Agenda.Pick(others, isMidway && others.Length > 0 ? process.Agenda.Below(others.Length) : 0));
-        process.Tick(first, _interval, () =>
+        process.Tick(first, Interval, () =>
         {
             _isDue = true;
             Next();
@@ -90,7 +92,7 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
             }));
             Ping(self, null, () => End(-1));
         });
-        process.After(_interval * (members.Doubt + 1), () =>
+        process.After(Interval * (members.Doubt + 1), () =>
         {
             if (!isOver)
             {

@@ -179,7 +179,7 @@ public sealed class ReplicatedState
     private AppliedEntry EntryOf(ClusterCommand command, LogIndex index, Term term, ReadOnlyMemory<byte> payload) =>
         new(index, term, command.Time, command.Id, payload)
         {
-            ClusterTime = new TimeSpan(Cluster.Clock.Nanos / TimeSpan.NanosecondsPerTick),
+            ClusterTime = Cluster.Clock.ToTimeSpan(),
             IndexShift = Cluster.IndexShift,
         };
 

@@ -24,9 +24,9 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
             return false;
         }
 
-        long latest = (applier.State.Clock + _gapMax).Nanos;
-        long due = Math.Clamp(wakeAt.Ticks, 0, latest / TimeSpan.NanosecondsPerTick) * TimeSpan.NanosecondsPerTick;
-        MonoTime at = MonoTime.Max(_earliest, due <= time.Nanos ? now : clock.After(new Duration(due) - time, now));
+        TimeSpan latest = (applier.State.Clock + _gapMax).ToTimeSpan();
+        Duration due = new TimeSpan(Math.Clamp(wakeAt.Ticks, 0, latest.Ticks));
+        MonoTime at = MonoTime.Max(_earliest, due <= time ? now : clock.After(due - time, now));
         if (now < at)
         {
             NextDeadline = at;

@@ -160,7 +160,7 @@ public sealed class LogContents
         }
 
         if (_state.Apply(command, entry.Index, entry.Term, out AppliedEntry applied) == CommandEffect.ForStateMachine
-            && applied is { Restore: null, IsTick: false } && applied.Session is null or { Verb: SessionVerb.Propose })
+            && SessionMachine.IsForMachine(applied, new ApplyResult(entry.Index, default)))
         {
             UserCommands++;
         }
