@@ -31,16 +31,9 @@ public sealed class ScheduleTests
         Gen<FaultStep[]> schedules = FaultSteps.Make(often).ArrayOf(Steps);
         foreach (FaultStep[] steps in schedules.Sample(SchedulesMax, new Rnd(1, 7), Steps))
         {
-            try
+            if (await FaultyCluster.RunAsync(servers, steps, Enum.Parse<LogGuards>(disabled)) is not null)
             {
-                if (await FaultyCluster.RunAsync(servers, steps, Enum.Parse<LogGuards>(disabled)) is not null)
-                {
-                    return;
-                }
-            }
-            catch (Xunit.Sdk.TrueException e) when (e.Message.StartsWith("no write got through", StringComparison.Ordinal))
-            {
-                // Only the test above requires that a cluster recovers. Here such a run shows no loss, so the next one is tried.
+                return;
             }
         }
 
