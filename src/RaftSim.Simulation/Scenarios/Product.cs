@@ -28,7 +28,7 @@ internal static class Products
     /// <summary>The name in a sentence.</summary>
     public static string Title(this Product product) => _titles[(int)product];
 
-    /// <summary>Finds a product by its word or its title, in any letter case; null if there is none.</summary>
+    /// <summary>Finds a product by its word or its title, in any letter case; null for an unknown name.</summary>
     public static Product? Find(string text) =>
         Array.FindIndex(_words, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
             is >= 0 and int place ? (Product)place : null;

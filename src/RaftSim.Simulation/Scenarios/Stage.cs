@@ -66,7 +66,7 @@ internal abstract class Stage
     /// <inheritdoc cref="NameOf(int)"/>
     public string NameOf(ServerId id) => NumberOf(id) is int server ? NameOf(server) : id.ToString();
 
-    /// <summary>Returns the number of the server with an id; null if there is none.</summary>
+    /// <summary>Returns the number of the server with an id; null for an unknown id.</summary>
     public int? NumberOf(ServerId id)
     {
         for (int server = 0; server < ServerCount; server++)

@@ -51,8 +51,8 @@ public sealed record SimOptions
     public Workload? Workload { get; init; }
 
     /// <summary>
-    /// Stands for a job that runs on the leader: returns the command for a fencing number, or no bytes for none. Each server with
-    /// a tenure sends it every 200 ms, even while it is paused. Default: no job.
+    /// Simulates a job on the leader: returns the command for a fencing number, or an empty array to send nothing. Each server
+    /// with a tenure sends it every 200 ms, even while it is paused. Default: no job.
     /// </summary>
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 

@@ -19,7 +19,7 @@ internal sealed record ClusterAnswers
     /// <summary>The autopilot settings.</summary>
     public required JsonNode Settings { get; init; }
 
-    /// <summary>The servers of the health report; empty if there is none.</summary>
+    /// <summary>The servers of the health report; empty without a report.</summary>
     public required IReadOnlyList<JsonNode> Health { get; init; }
 
     /// <summary>The time of the health report, by the clock of the asked server.</summary>
@@ -77,7 +77,7 @@ internal sealed record ClusterAnswers
         }
     }
 
-    /// <summary>Returns the value at a path of property names as text; empty if there is none.</summary>
+    /// <summary>Returns the value at a path of property names as text; empty if the path does not exist.</summary>
     public static string TextOf(JsonNode? node, params string[] path) =>
         path.Aggregate(node, static (outer, name) => outer?[name])?.ToString() ?? "";
 
