@@ -76,6 +76,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         }
 
         await Cluster.StartAsync(cancellationToken);
+        _webs.Admit();
         SaveLayout();
     }
 

@@ -52,7 +52,11 @@ internal static class ServerCommand
         AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());
         await using WebServers webs = new(certificates, access);
         await webs.StartAsync(server, http.ToString(), values, terminal);
-        await server.StartAsync(reload.Interrupted);
+
+        // The server takes requests while it reads its folder, which can take long.
+        Task started = server.StartAsync(reload.Interrupted);
+        webs.Admit();
+        await started;
         AddressTable.Print(terminal,
         [
             new AddressRow(

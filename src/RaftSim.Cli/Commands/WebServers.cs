@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Cli.Output;
@@ -11,12 +12,16 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>The web servers of a command, one for each Raft server.</summary>
+/// <summary>
+/// The web servers of a command, one for each Raft server. They start first, so that a port in use changes no data folder.
+/// Their requests wait for <see cref="Admit"/>.
+/// </summary>
 /// <param name="certificates">The certificates for HTTPS; <see langword="null"/> without TLS.</param>
 /// <param name="access">The settings of access control.</param>
 internal sealed class WebServers(TlsCertificates? certificates, AccessFile access) : IAsyncDisposable
 {
     private readonly Lock _starting = new();
+    private readonly TaskCompletionSource _admitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<WebApplication> _running = [];
 
     /// <summary>The scheme of all addresses.</summary>
@@ -41,6 +46,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
                     builder.Services.AddSingleton(lab);
                 }
             });
+        web.Use(next => context => _admitted.Task.IsCompleted ? next(context) : HoldAsync(next, context));
         try
         {
             await web.StartAsync();
@@ -60,17 +66,27 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         }
     }
 
+    /// <summary>Lets requests through, because the Raft servers take them now.</summary>
+    public void Admit() => _admitted.TrySetResult();
+
     /// <summary>Closes the ports at once. The task ends once the requests in progress have been answered.</summary>
     public Task StopAsync() => Task.WhenAll(_running.Select(web => web.StopAsync()));
 
     /// <summary>Stops all web servers.</summary>
     public async ValueTask DisposeAsync()
     {
+        Admit();
         await StopAsync();
         foreach (WebApplication web in _running)
         {
             await web.DisposeAsync();
         }
+    }
+
+    private async Task HoldAsync(RequestDelegate next, HttpContext context)
+    {
+        await _admitted.Task;
+        await next(context);
     }
 
     private OperatorApiOptions ReadOptions(SettingValues values)

@@ -1,0 +1,40 @@
+using System.Net.Sockets;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests requests that arrive while the program starts.</summary>
+public sealed class EarlyRequestTests
+{
+    // Goal: the first request that a port accepts reaches the server, although the port opens before the server starts.
+    [Theory]
+    [InlineData("server --name s1 --ephemeral --http 127.0.0.1:{0} --rpc 127.0.0.1:{1} --formation-delay 0s")]
+    [InlineData("cluster --ephemeral --servers 1 --base-port {0}")]
+    public async Task The_first_request_that_a_port_accepts_is_served(string command)
+    {
+        using TemporaryFolder folder = new();
+        int[] ports = Enumerable.Repeat(2, 100).Select(ChildServer.FreePorts).First(static two => two[1] == two[0] + 1);
+        using HttpClient http = new() { Timeout = Quick.SafetyNet };
+        await using InProcess program = InProcess.Start(
+            folder.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
+
+        HttpResponseMessage? first = null;
+        while (first is null)
+        {
+            Assert.False(program.Exit.IsCompleted, program.Error.Text);
+            try
+            {
+                first = await http.GetAsync(new Uri($"http://127.0.0.1:{ports[0]}/v1/operator/raft/configuration"));
+            }
+            catch (HttpRequestException e) when (e.InnerException is SocketException)
+            {
+                // The port is not open yet.
+            }
+        }
+
+        using (first)
+        {
+            Assert.DoesNotContain("is not running", await first.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        }
+    }
+}
