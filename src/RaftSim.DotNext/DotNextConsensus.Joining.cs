@@ -30,6 +30,9 @@ internal sealed partial class DotNextConsensus
     // On the server that has just formed the cluster, until its node starts: the servers that have answered.
     private HashSet<DiskId>? _firstAnswers;
     private (ServerId From, Term Term, MonoTime At)? _leaderCall;
+
+    // The last server that has called as the winner of an election, before it has committed an entry and leads.
+    private ServerId _winner;
     private bool _isReplayed;
 
     /// <summary>Makes this server the first leader. The server calls this only after it has formed the cluster.</summary>
@@ -54,7 +57,7 @@ internal sealed partial class DotNextConsensus
                 _firstAnswers?.Add(message.Disk);
                 _leadership?.Answered.Add(message.Disk);
                 break;
-            case RaftMessageKind.StandBy when _node is { IsStarted: true } && (long)message.Term.Value >= _node.Term:
+            case RaftMessageKind.StandBy when !((long)message.Term.Value < _node?.Term):
                 StandBy(message.Term);
                 break;
         }
@@ -67,7 +70,8 @@ internal sealed partial class DotNextConsensus
         OpenIfDue();
     }
 
-    // A call of a server that does not lead has no term. It also carries the committed members, with their version.
+    // A call of a server that does not lead has no term. It also carries the committed members, with their version,
+    // and the present term as LogTerm if the server has won its election.
     private void Call()
     {
         bool isLeaderless = _node is { IsStarted: true } ? Leader.IsNone : _firstAnswers is not null;
@@ -92,6 +96,7 @@ internal sealed partial class DotNextConsensus
                 {
                     Kind = RaftMessageKind.Heartbeat, From = _start.Id, To = server.Id, Term = Leads ? Term : Term.Zero,
                     Index = carried is [{ } one, ..] ? one.Index.Previous : default, Entries = carried, Commit = version,
+                    LogTerm = !Leads && _node?.Log.LedTerm == (long)Term.Value ? Term : Term.Zero,
                 });
             }
         }
@@ -114,6 +119,11 @@ internal sealed partial class DotNextConsensus
         if (call.Term != Term.Zero && !(call.Term < _leaderCall?.Term))
         {
             _leaderCall = (call.From, call.Term, _now);
+        }
+
+        if (call.LogTerm != Term.Zero && call.LogTerm >= Term)
+        {
+            _winner = call.From;
         }
 
         if (_node is { IsStarted: true })

@@ -89,6 +89,27 @@ internal sealed partial class DotNextConsensus
             return new(ProposeResult.NoChange, default, Term, to);
         }
 
+        if (!Configuration.IsVoter(to))
+        {
+            return new(ProposeResult.TargetNonVoter, default, Term, to);
+        }
+
+        _leadership.Transfer = (to, _now + _options.ElectionTimeout);
+        _leadership.HasYielded = false;
+        YieldIfDue();
+        return new(ProposeResult.Accepted, default, Term, to);
+    }
+
+    // Source: dissertation §3.10. The target needs the whole log first, because no server with more entries votes for it.
+    private void YieldIfDue()
+    {
+        ServerId to = TransferTarget;
+        if (!Leads || _leadership.HasYielded || !Configuration.TryFind(to, out ConfiguredServer target)
+            || !(ContactOf(target)?.Match >= _node!.Log.LastEntryIndex))
+        {
+            return;
+        }
+
         // DotNext cannot name a successor, so all other servers stand by and only the target campaigns.
         foreach (ConfiguredServer server in Configuration.Servers)
         {
@@ -99,8 +120,8 @@ internal sealed partial class DotNextConsensus
         }
 
         _leadership.Transfer = (to, _now + (_options.ElectionTimeout * 2));
+        _leadership.HasYielded = true;
         StandBy(Term);
-        return new(ProposeResult.Accepted, default, Term, to);
     }
 
     private bool MayPropose(out ProposeOutcome rejected)
@@ -180,7 +201,10 @@ internal sealed partial class DotNextConsensus
     private void StandBy(Term term)
     {
         _standBy = (term, _now + (_options.ElectionTimeout * 3));
-        _ = _node!.SetStandByAsync(true);
+        if (_node is { IsStarted: true })
+        {
+            _ = _node.SetStandByAsync(true);
+        }
     }
 
     private void FollowStandBy(DotNextNode node)
@@ -203,7 +227,7 @@ internal sealed partial class DotNextConsensus
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (ContactOf(server) is { AnsweredAt: { } answered } contact
+            if (server.Suffrage == Suffrage.Voter && ContactOf(server) is { AnsweredAt: { } answered } contact
                 && _now - answered <= _options.ElectionTimeout && contact.Match > best.Match)
             {
                 best = (server.Id, contact.Match);

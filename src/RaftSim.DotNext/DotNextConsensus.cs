@@ -213,6 +213,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         StartIfDue(node);
         if (node.IsStarted)
         {
+            YieldIfDue();
             Reconcile(node);
             FollowStandBy(node);
         }
@@ -248,12 +249,15 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         LogPosition? wanted = _node?.Entries.Wanted is { } snapshot && snapshot.Index > _handedOut ? snapshot : null;
         bool isDue = _isOfferDue || wanted != _offered;
         _isOfferDue = false;
-        if (!isDue || Leader.IsNone)
+
+        // A new leader may need this server to commit its first entry, so the snapshot cannot wait for that.
+        ServerId source = Leader.IsNone ? _winner : Leader;
+        if (!isDue || source.IsNone)
         {
             return null;
         }
 
         _offered = wanted;
-        return wanted is { } last ? new SnapshotOffer(Leader, last) : null;
+        return wanted is { } last ? new SnapshotOffer(source, last) : null;
     }
 }

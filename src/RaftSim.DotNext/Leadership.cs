@@ -39,6 +39,9 @@ internal sealed class Leadership(Term term)
     /// <summary>The target of a transfer, and the time at which the transfer is given up.</summary>
     public (ServerId Target, MonoTime Until) Transfer { get; set; }
 
+    /// <summary>Whether the target of the transfer has the whole log, and the others were asked to stand by.</summary>
+    public bool HasYielded { get; set; }
+
     /// <summary>Whether the next change of DotNext's members may begin. One that has failed is not repeated at once.</summary>
     public bool MayChange(MonoTime now) => _change.IsCompleted && (_change.Result || now - _changedAt >= _changeRetry);
 
