@@ -34,7 +34,7 @@ internal sealed class StoryTeller
         _members = new(stage, _notes);
         _leaders = new(stage, _notes, _members);
         _health = new(stage, _notes, _members);
-        _writes = new(stage, _notes);
+        _writes = new(stage, _notes, _members);
     }
 
     /// <summary>Handles the start of the run.</summary>

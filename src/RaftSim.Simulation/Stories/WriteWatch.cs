@@ -6,12 +6,13 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>
-/// Measures for how long writes stop. An outage begins when a caller tries a write or the leader is lost, and ends when a leader
-/// next commits anything.
+/// Measures for how long writes stop. An outage begins when a caller tries a write, or the leader is lost or cannot commit. It
+/// ends when a leader next commits anything, or can do so again while no write waits.
 /// </summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
-internal sealed class WriteWatch(Stage stage, StoryNotes notes)
+/// <param name="members">Knows which members answer the leader.</param>
+internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch members)
 {
     // Writes that were under way at the end may still complete, although no later one will.
     private const int CommitsToSurvive = 3;
@@ -20,6 +21,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
 
     private Duration? _since;
     private bool _hadNoLeader;
+    private bool _awaitsCommit;
     private LogIndex _committed;
 
     /// <summary>The longest outage; zero if there always was a leader, and no write waited for more than two looks.</summary>
@@ -39,6 +41,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     {
         LookBetween();
         _since ??= stage.SinceStart;
+        _awaitsCommit = true;
     }
 
     /// <summary>Notes that a line is about to be carried out. If it stops a write under way, the outage begins with it.</summary>
@@ -51,21 +54,22 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes)
     /// <summary>Notes what has changed since the last look.</summary>
     public void Look(int? leader)
     {
+        bool canCommit = leader is int one && !stage.IsPaused(one) && members.SpareOf(one) >= 0;
         if (leader is null)
         {
-            _since ??= stage.SinceStart;
-            _hadNoLeader = true;
+            _hadNoLeader = _awaitsCommit = true;
         }
-        else if (stage.Committed > _committed && _since is { } since)
+        else if ((stage.Committed > _committed || (canCommit && !_awaitsCommit)) && _since is { } since)
         {
             if (IsOutage)
             {
                 Note(since, stage.SinceStart, hasEnded: true);
             }
 
-            (_since, _hadNoLeader) = (null, false);
+            (_since, _hadNoLeader, _awaitsCommit) = (null, false, false);
         }
 
+        _since ??= canCommit ? null : stage.SinceStart;
         _committed = stage.Committed;
     }
 

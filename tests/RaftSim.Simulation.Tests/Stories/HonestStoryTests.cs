@@ -17,6 +17,18 @@ public sealed class HonestStoryTests
         Assert.Equal($"The cluster survives in this run; writes stop for {RunStory.Round(story.Standstill)}.", Verdict(story));
     }
 
+    // Goal: writes stop as soon as the leader can commit none, whether or not a caller tries one then.
+    [Theory]
+    [InlineData("pause s0 30s", 1_000, 3_000)]
+    [InlineData("pause s0 700ms", 600, 900)]
+    [InlineData("isolate s0", 1_000, 3_000)]
+    [InlineData("pause s1 s2 700ms", 600, 900)]
+    public void A_leader_that_cannot_commit_counts_as_a_wait(string action, int leastMs, int mostMs) => Assert.InRange(
+        Tell($"leads s0\nrequests none\nfor 20s\nat 10s {action}").Standstill,
+        Duration.Milliseconds(leastMs),
+        Duration.Milliseconds(mostMs),
+        Comparer<Duration>.Default);
+
     // Goal: a write that is under way when the servers fail does not stop before they do.
     [Fact]
     public void Writes_do_not_stop_before_their_cause() => Assert.Equal(
