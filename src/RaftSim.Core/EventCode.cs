@@ -269,6 +269,9 @@ public enum ReasonCode : byte
 
     /// <summary>The leader keeps a command out of the log because of its content, so repeating it does not help.</summary>
     CommandRefused,
+
+    /// <summary>The command is in the log, but the servers have agreed never to apply it.</summary>
+    CommandSkipped,
 }
 
 /// <summary>

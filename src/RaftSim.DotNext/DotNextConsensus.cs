@@ -72,6 +72,9 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <inheritdoc/>
     public LogIndex Commit => _handedOut;
 
+    /// <inheritdoc/>
+    bool IConsensus.IsReplaying => _node is not null && !_isReplayed;
+
     /// <summary>Always the default, because DotNext keeps the log.</summary>
     public LogPosition LogStart => default;
 

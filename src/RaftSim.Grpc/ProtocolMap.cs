@@ -98,6 +98,7 @@ internal static class ProtocolMap
                 Kind = IsDenied(error) ? Error.Types.Kind.PermissionDenied : (Error.Types.Kind)KindOf(error),
                 Text = error.Text,
                 CommandRefused = error.Reason == ReasonCode.CommandRefused,
+                CommandSkipped = error.Reason == ReasonCode.CommandSkipped,
             },
         },
         _ => throw new InvariantException($"{request.KindCase} is not answered by {reply.GetType().Name}"),
@@ -113,7 +114,12 @@ internal static class ProtocolMap
             new ErrorReply(ServerErrorKind.Refused, message.Error.Text) { Reason = ReasonCode.NotPermitted },
         Reply.KindOneofCase.Error => new ErrorReply((ServerErrorKind)message.Error.Kind, message.Error.Text)
         {
-            Reason = message.Error.CommandRefused ? ReasonCode.CommandRefused : ReasonCode.None,
+            Reason = message.Error switch
+            {
+                { CommandRefused: true } => ReasonCode.CommandRefused,
+                { CommandSkipped: true } => ReasonCode.CommandSkipped,
+                _ => ReasonCode.None,
+            },
         },
         _ => new ErrorReply(ServerErrorKind.OutcomeUnknown, "the server sent a reply that this release does not know"),
     };

@@ -42,6 +42,7 @@ internal static class EntryGist
         {
             UserCommand user => $"user command of {Number((ulong)user.Payload.Length)} bytes",
             TickCommand tick => $"cluster time {tick.Clock.Rounded()}",
+            SkipCommand skip => $"skips {skip.Skip.What}",
             SessionCommand session => Of(session.Use, session.Payload.Length),
             WriteRecordsCommand write => $"writes {string.Join(", ", write.Writes.Select(static one => one.Name))}",
             RestoreCommand restore => Of(restore.Step, restore.Payload.Length),

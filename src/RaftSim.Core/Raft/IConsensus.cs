@@ -49,6 +49,9 @@ public interface IConsensus
     /// </summary>
     bool HasCommittedThisTerm { get; }
 
+    /// <summary>Whether the entries that were known to be committed at the start are still being handed out.</summary>
+    internal bool IsReplaying => false;
+
     /// <summary>The target of the leadership transfer in progress; none if there is no transfer.</summary>
     ServerId TransferTarget { get; }
 

@@ -3,7 +3,11 @@ namespace RaftSim.Raft;
 /// <summary>A command to append.</summary>
 /// <param name="Payload">The bytes of the command. They must not change afterwards.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Proposal(ReadOnlyMemory<byte> Payload);
+public readonly record struct Proposal(ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>Whether the state machine waits for this command, so that no limit on waiting entries may refuse it.</summary>
+    internal bool Unblocks { get; init; }
+}
 
 /// <summary>The result of a proposal or of a configuration change.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -231,8 +231,9 @@ public sealed partial class RaftNode : IConsensus
 
         // Entries that wait for this server's own disk or state machine count, too, because they stay in memory.
         LogIndex settled = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
-        if (_log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
-            || _waitingBytes.IsFullAfter(settled))
+        bool isFull = _log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
+            || _waitingBytes.IsFullAfter(settled);
+        if (isFull && !batch[0].Unblocks)
         {
             return Refused(ProposeResult.Busy, _options.Self);
         }

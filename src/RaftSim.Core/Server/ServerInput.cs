@@ -59,6 +59,9 @@ public enum ApplyOutcome : byte
 
     /// <summary>The state machine refused a step of a restore. The result is the reason, as text in UTF-8.</summary>
     RestoreRefused,
+
+    /// <summary>Not applied: the command is skipped, because of <see cref="ServerOptions.SkipCommands"/>.</summary>
+    Skipped,
 }
 
 /// <summary>The result of one entry that was passed to the apply stage.</summary>

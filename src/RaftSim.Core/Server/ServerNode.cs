@@ -35,6 +35,7 @@ public sealed class ServerNode
     private readonly MessageGate _gate;
     private readonly Leadership _leadership;
     private readonly Tenures _tenures;
+    private readonly SkipAgreement _skips;
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
@@ -96,7 +97,7 @@ public sealed class ServerNode
 
         LostWrites lostWrites = new(_self, callers.Pending);
         _applier = new Applier(_self, _events, callers, lostWrites, apply);
-        _snapshots = new Snapshots(_self, _events, identities, _outbox, callers, _shutdown, _log, _applier, apply, disk);
+        _snapshots = new Snapshots(_self, _events, identities, _outbox, callers, _shutdown, _log, _applier, _applier.Gate, disk);
 
         _discovery = new Discovery(_self, _events, identities, _members, _outbox, _log, departure, compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Strays, _discovery.Twins);
@@ -104,9 +105,11 @@ public sealed class ServerNode
             _self, _events, identities, _members, _outbox, callers, _reports, _applier, compatibility, _discovery);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
         _tenures = new Tenures(_self, identities, _applier, _leadership.Proposer);
+        _skips = new SkipAgreement(
+            _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer);
 
         _reads = new Reads(_self, identities, callers.Pending);
-        _queries = new Queries(identities, callers, _applier, apply);
+        _queries = new Queries(identities, callers, _applier, _applier.Gate);
         _followerReads = new FollowerReads(_self, identities, _members, _outbox, callers.Pending, _applier, _queries);
         RequestTable table = new(
             _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
@@ -163,7 +166,7 @@ public sealed class ServerNode
             next = MonoTime.Min(next, _followerReads.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
-            next = MonoTime.Min(next, _tenures.NextDeadline);
+            next = MonoTime.Min(next, MonoTime.Min(_tenures.NextDeadline, _skips.NextDeadline));
             return MonoTime.Min(next, MonoTime.Min(_waits.NextDeadline, _shutdown.NextDeadline));
         }
     }
@@ -335,6 +338,7 @@ public sealed class ServerNode
 
     private void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
+        _skips.Hear(envelope, announcement);
         switch (_discovery.Hear(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
@@ -387,7 +391,7 @@ public sealed class ServerNode
             _changes.Report(now);
             isSettling = _requests.SettleLostWrites(now);
         }
-        while (!_self.IsFailed && (Lead(now) || _tenures.Advance(now) || isSettling));
+        while (!_self.IsFailed && (Lead(now) || _tenures.Advance(now) || _skips.Advance(now) || isSettling));
 
         _followerReads.Advance(now);
         _snapshots.DoWhatIsDue(now);

@@ -203,6 +203,15 @@ public sealed record ServerOptions
         init => Raft = Raft with { PromoteLagMax = value };
     }
 
+    /// <summary>
+    /// The way past a command at which the state machine throws on every server: the value that the error names. The command is
+    /// skipped only when all servers have been started with it. Default: empty.
+    /// </summary>
+    public string SkipCommands { get; init; } = "";
+
+    /// <summary>What the operator calls <see cref="SkipCommands"/>, with its configuration section.</summary>
+    internal string SkipSetting { get; init; } = nameof(SkipCommands);
+
     /// <summary>The settings of the Raft engine, except its identity.</summary>
     internal RaftOptions Raft { get; init; } = new() { Self = default, Codec = WireCodec.Configurations };
 
@@ -241,6 +250,8 @@ public sealed record ServerOptions
         problems.Check(SnapshotChunkBytes is >= SnapshotFormat.ChunkBytesMin and <= SnapshotFormat.ChunkBytesMax,
             nameof(SnapshotChunkBytes), SnapshotChunkBytes, "must be 64 to 4194304");
         problems.Check(InitialAutopilot is not null, nameof(InitialAutopilot), InitialAutopilot, "must not be null");
+        problems.Check(Skip.Split(SkipCommands) is not null, nameof(SkipCommands), SkipCommands,
+            "must be the value that the error of the state machine names, such as 57-9f3a12c4");
         CheckMeta(problems);
         CheckPeers(problems);
         CheckJoin(problems);

@@ -25,6 +25,9 @@ internal static class AnnouncementMap
             Rejection = announcement.Rejection,
             CommandLevel = (uint)announcement.CommandLevel,
             CodeVersion = (uint)announcement.CodeVersion,
+            Skips = Skip.Join(announcement.Skips),
+            AwaitedSkip = announcement.AwaitedSkip?.ToString() ?? "",
+            Applied = announcement.Applied.Value,
             NotAt = announcement.NotAt.ToString(),
         };
         WireText.AddTags(result.Meta, announcement.Meta);
@@ -65,6 +68,9 @@ internal static class AnnouncementMap
             Rejection = announcement.Rejection,
             CommandLevel = (int)Math.Min(announcement.CommandLevel, int.MaxValue),
             CodeVersion = (int)Math.Min(announcement.CodeVersion, int.MaxValue),
+            Skips = SkipMap.All(announcement.Skips),
+            AwaitedSkip = announcement.AwaitedSkip.Length == 0 ? null : SkipMap.One(announcement.AwaitedSkip),
+            Applied = new(announcement.Applied),
             NotAt = WireText.Address(announcement.NotAt),
         };
     }

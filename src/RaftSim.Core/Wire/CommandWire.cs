@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using RaftSim.Server;
 
@@ -25,6 +26,7 @@ internal static class CommandWire
     private const int RequiredVersion = 50;
     private const int VersionedUser = 51;
     private const int VersionedSession = 52;
+    private const int Skipped = 65;
 
     public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
         TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem)
@@ -92,7 +94,7 @@ internal static class CommandWire
                 case Time: time = reader.Fixed(); break;
                 case Clock: clock = reader.Number(); break;
                 case RequiredVersion: version = reader.Number(); break;
-                case VersionedUser or VersionedSession:
+                case VersionedUser or VersionedSession or Skipped:
                 case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords or Tick:
                     bodyField = field;
                     body = reader.Bytes();
@@ -114,6 +116,8 @@ internal static class CommandWire
                 return new UserCommand(body) { Id = id, Time = stamp, Clock = at };
             case Tick:
                 return new TickCommand { Id = id, Time = stamp, Clock = at };
+            case Skipped:
+                return new SkipCommand(SkipMap.One(Encoding.UTF8.GetString(body.Span))) { Id = id, Time = stamp };
             case InitializeAutopilot:
                 Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, body);
                 return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = stamp };
@@ -149,6 +153,7 @@ internal static class CommandWire
     {
         UserCommand user => (user.RequiredVersion > 0 ? VersionedUser : User, null, user.Payload),
         TickCommand => (Tick, null, ReadOnlyMemory<byte>.Empty),
+        SkipCommand skip => (Skipped, null, Encoding.UTF8.GetBytes(skip.Skip.ToString())),
         SessionCommand session =>
             (session.RequiredVersion > 0 ? VersionedSession : Session, SessionMap.To(session), session.Payload),
         RestoreCommand restore => (Restore, SnapshotMap.To(restore.Step, restore.Payload), restore.Payload),

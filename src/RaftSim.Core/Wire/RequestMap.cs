@@ -214,6 +214,7 @@ internal static class RequestMap
         error.Forwarded)
     {
         Reason = error.Reason is <= (uint)ReasonCode.Unavailable or (uint)ReasonCode.CommandRefused
+            or (uint)ReasonCode.CommandSkipped
             ? (ReasonCode)error.Reason
             : ReasonCode.None,
     };

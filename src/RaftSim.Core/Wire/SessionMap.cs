@@ -56,6 +56,7 @@ internal static class SessionMap
                 Number = number,
                 Index = answer.Index.Value,
                 Result = UnsafeByteOperations.UnsafeWrap(answer.Result),
+                IsSkipped = answer.IsSkipped,
             });
         }
 
@@ -75,7 +76,7 @@ internal static class SessionMap
                 session.OldestOpen,
                 session.Answers.ToImmutableSortedDictionary(
                     answer => answer.Number,
-                    answer => new SessionAnswer(new(answer.Index), answer.Result.Memory)),
+                    answer => new SessionAnswer(new(answer.Index), answer.Result.Memory, answer.IsSkipped)),
                 session.Answers.Sum(answer => (long)answer.Result.Length))
             {
                 Forgotten = [.. session.Forgotten],

@@ -94,6 +94,7 @@ internal static class SnapshotMap
             ClusterTime = manifest.ClusterTime.Nanos,
             Content = manifest.UsedVersion > 0 ? VersionedContent : Content,
             UsedVersion = (uint)manifest.UsedVersion,
+            Skips = Skip.Join(manifest.Skips),
             Records = { manifest.Records.Select(RecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
             Clock = (ulong)manifest.Clock.Nanos,
@@ -127,6 +128,7 @@ internal static class SnapshotMap
                 RecordsIndex = new(manifest.RecordsIndex),
                 Clock = ClusterState.ClockOf(manifest.Clock),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
+                Skips = SkipMap.All(manifest.Skips),
                 IndexShift = manifest.IndexShift,
             };
         }

@@ -219,7 +219,8 @@ public sealed class ClientSession : IAsyncDisposable
             }
 
             unknown = error.Kind == ServerErrorKind.OutcomeUnknown ? error : unknown;
-            if (error.Kind == ServerErrorKind.SessionGone || error.Reason == ReasonCode.CalledFromStateMachine)
+            if (error.Kind == ServerErrorKind.SessionGone
+                || error.Reason is ReasonCode.CalledFromStateMachine or ReasonCode.CommandSkipped)
             {
                 return error;
             }

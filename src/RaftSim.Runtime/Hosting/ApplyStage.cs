@@ -40,6 +40,12 @@ internal sealed class ApplyStage : IApplyStage
     /// <inheritdoc/>
     IStateMachine IApplyStage.Machine => _machine.Inner;
 
+    /// <inheritdoc cref="ServerOptions.SkipSetting"/>
+    public string SkipSetting
+    {
+        init => _runner.SkipSetting = value;
+    }
+
     /// <summary>Records durations.</summary>
     public ServerMetrics? Metrics { get; init; }
 

@@ -261,6 +261,20 @@ public sealed class RaftServerOptions
         set => _server = _server with { TrailingBytes = value };
     }
 
+    /// <inheritdoc cref="ServerOptions.SkipCommands"/>
+    public string SkipCommands
+    {
+        get => _server.SkipCommands;
+        set => _server = _server with { SkipCommands = value };
+    }
+
+    /// <inheritdoc cref="ServerOptions.SkipSetting"/>
+    internal string SkipSetting
+    {
+        get => _server.SkipSetting;
+        set => _server = _server with { SkipSetting = value };
+    }
+
     /// <summary>
     /// Creates the transport, given the callback for arriving messages; <see langword="null"/> for TCP. With your own
     /// transport, <see cref="Address"/> must be set. The transport is disposed with the server if it is disposable.

@@ -189,6 +189,7 @@ public static class RaftServerExtensions
                 throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), problems);
             }
 
+            options.SkipSetting = section.GetSection(nameof(options.SkipCommands)).Path;
             configure?.Invoke(options);
         }
     }

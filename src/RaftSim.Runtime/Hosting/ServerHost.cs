@@ -250,6 +250,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
+            SkipSetting = _options.SkipSetting,
             Posted = _options.Engine is null ? HandleHere : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");

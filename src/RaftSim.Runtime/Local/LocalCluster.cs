@@ -19,7 +19,8 @@ public sealed partial class LocalCluster : IAsyncDisposable
     private bool _hasStarted;
     private volatile bool _isDisposed;
     private readonly Observers<Action<LocalServer, ServerEvent>> _observers = new();
-    private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _failures = new();
+    private volatile TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
     /// Prepares the servers; nothing is opened before <see cref="StartAsync"/>. Throws
@@ -50,7 +51,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
 
     /// <summary>
     /// Ends when the cluster is disposed. Fails with <see cref="ServerFailedException"/> as soon as one of its servers
-    /// stopped because it could not go on.
+    /// stopped because it could not go on. When all such servers have been started again, this is a new task.
     /// </summary>
     public Task Completion => _completion.Task;
 
@@ -143,7 +144,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
             Bind = _options.Bind(position),
         };
         _options.Configure?.Invoke(server);
-        return new LocalServer(_options, server, Raised, Failed);
+        return new LocalServer(_options, server, Raised, FollowFailures);
     }
 
     private void Raised(LocalServer server, ServerEvent serverEvent)
@@ -154,9 +155,19 @@ public sealed partial class LocalCluster : IAsyncDisposable
         }
     }
 
-    private void Failed(LocalServer server, ServerFailedException reason)
+    private void FollowFailures()
     {
-        _completion.TrySetException(reason);
-        _ = _completion.Task.Exception;
+        lock (_failures)
+        {
+            if (_servers.Select(server => server.Failure).FirstOrDefault(failure => failure is not null) is { } reason)
+            {
+                _completion.TrySetException(reason);
+                _ = _completion.Task.Exception;
+            }
+            else if (_completion.Task.IsFaulted)
+            {
+                _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+        }
     }
 }

@@ -11,7 +11,8 @@ public sealed partial class LocalServer : IOperator
 {
     private readonly LocalClusterOptions _cluster;
     private readonly Action<LocalServer, ServerEvent> _raised;
-    private readonly Action<LocalServer, ServerFailedException> _failed;
+    private readonly Action _changed;
+    private volatile ServerHost? _started;
     private readonly MemoryDisk _memory = new();
     private readonly ScratchFolder _scratch = new();
     private OpenTransport? _opened;
@@ -22,12 +23,12 @@ public sealed partial class LocalServer : IOperator
         LocalClusterOptions cluster,
         RaftServerOptions options,
         Action<LocalServer, ServerEvent> raised,
-        Action<LocalServer, ServerFailedException> failed)
+        Action changed)
     {
         _cluster = cluster;
         Options = options;
         _raised = raised;
-        _failed = failed;
+        _changed = changed;
     }
 
     /// <inheritdoc/>
@@ -45,7 +46,17 @@ public sealed partial class LocalServer : IOperator
     /// <summary>How the latest incarnation last stood.</summary>
     public ServerStatus Status => _host?.Status ?? ServerStatus.Unknown;
 
+    /// <summary>The <see cref="RaftServerOptions.SkipCommands"/> of its next start.</summary>
+    public string SkipCommands
+    {
+        get => Options.SkipCommands;
+        set => Options.SkipCommands = value;
+    }
+
     internal RaftServerOptions Options { get; }
+
+    /// <summary>Why the latest incarnation that has started could not go on, if it has failed.</summary>
+    internal ServerFailedException? Failure => _started?.Completion.Exception?.InnerException as ServerFailedException;
 
     /// <inheritdoc/>
     public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
@@ -89,6 +100,8 @@ public sealed partial class LocalServer : IOperator
         }
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
+        _started = host;
+        _changed();
         _ = WatchAsync(host);
         _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;
     }
@@ -159,9 +172,9 @@ public sealed partial class LocalServer : IOperator
         {
             await host.Completion.ConfigureAwait(false);
         }
-        catch (ServerFailedException e)
+        catch (ServerFailedException)
         {
-            _failed(this, e);
+            _changed();
         }
     }
 }

@@ -111,7 +111,7 @@ internal sealed class SessionClient(SimWorld world)
                 world.HasUsedSession = true;
                 _usedAt = attempt.AskedAt > _usedAt ? attempt.AskedAt : _usedAt;
             }
-            else if (attempt.Reply is ErrorReply { Reason: ReasonCode.CommandRefused })
+            else if (attempt.Reply is ErrorReply { Reason: ReasonCode.CommandRefused or ReasonCode.CommandSkipped })
             {
                 isDone = true;
             }

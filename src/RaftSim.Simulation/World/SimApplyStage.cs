@@ -93,7 +93,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
             foreach (ref readonly AppliedEntry entry in job.Entries.Span)
             {
                 KnownCommands.Require(server, Machine, world.Validator!, entry);
-                ApplyResult result = Apply(_runner, entry, server.Number);
+                if (ApplyOrStop(entry) is not { } result)
+                {
+                    return [];
+                }
+
                 LastApplied = entry.Index;
                 results.Add(result);
                 bool isCommand = SessionMachine.IsForMachine(entry, result);
@@ -128,6 +132,27 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     {
         _late.Remove(slot, out LateQuery? query);
         return [query!.Finish(server.Number, LastApplied)];
+    }
+
+    // Returns null if the server has stopped at the fatal command.
+    private ApplyResult? ApplyOrStop(in AppliedEntry entry)
+    {
+        if (world.Options.FatalCommand is not { } fatal || !fatal.Span.SequenceEqual(entry.Payload.Span))
+        {
+            return Apply(_runner, entry, server.Number);
+        }
+
+        try
+        {
+            ApplyResult result = _runner.Apply(entry);
+            world.Skips.Require(server.Number, entry.Index, result.Outcome == ApplyOutcome.Skipped);
+            return result;
+        }
+        catch (InvariantException) when (_runner.WayPast(entry) is { } setting)
+        {
+            world.RestartPast(server, setting);
+            return null;
+        }
     }
 
     private void CarryOut(in SnapshotOp op)

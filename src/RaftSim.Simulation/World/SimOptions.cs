@@ -44,6 +44,12 @@ public sealed record SimOptions
     public Func<IStateMachine>? UpgradedStateMachine { get; init; }
 
     /// <summary>
+    /// A command at which the state machine throws. It replaces about one in a hundred commands of the workload. A server that
+    /// fails at it is started again with the setting that its error names. <see langword="null"/>, the default: there is none.
+    /// </summary>
+    public ReadOnlyMemory<byte>? FatalCommand { get; init; }
+
+    /// <summary>
     /// The requests of callers during <see cref="SimWorld.Run"/>, unless <see cref="SimWorld.WithWorkload"/> sets them.
     /// In a world of a swarm, the seed draws the numbers that have their default values here. <see langword="null"/>:
     /// about 20 requests per second, or what the seed draws.

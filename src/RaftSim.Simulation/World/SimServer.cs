@@ -63,6 +63,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The options for the next start.</summary>
     public ServerOptions Options { get; set; } = options;
 
+    /// <summary>Replaces <see cref="ServerOptions.SkipCommands"/> for the next start only.</summary>
+    public string? SkipCommands { get; set; }
+
     public SimDisk Disk { get; } = disk;
 
     /// <summary>Whether the server is part of the world. If it is not, it never starts.</summary>

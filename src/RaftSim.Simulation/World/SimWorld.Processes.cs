@@ -65,7 +65,9 @@ public sealed partial class SimWorld
             WallClockOrigin = server.Options.WallClockOrigin + server.WallSkew
                 + new Duration(Timeline.Now - now.Nanos),
             Raft = server.Options.Raft with { Codec = _configurations },
+            SkipCommands = server.SkipCommands ?? server.Options.SkipCommands,
         };
+        server.SkipCommands = null;
         server.WallClockOrigin = options.WallClockOrigin;
         Guard(server, () => server.Node = new ServerNode(
             options,

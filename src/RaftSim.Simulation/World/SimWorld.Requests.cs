@@ -8,6 +8,7 @@ public sealed partial class SimWorld
 {
     private const int ProcessesOnlyPerMille = 700;
     private const int CommandAttemptsMax = 1_000;
+    private const int CommandsPerFatal = 100;
 
     private static readonly Duration _noticedMin = Duration.Microseconds(50);
     private static readonly Duration _noticedMax = Duration.Milliseconds(30);
@@ -81,6 +82,11 @@ public sealed partial class SimWorld
     /// <summary>Returns the workload's command for a number, or the first one after it that is well-formed.</summary>
     internal byte[] MakeCommand(ulong number, bool mayBeMalformed = false)
     {
+        if (mayBeMalformed && number % CommandsPerFatal == 0 && Options.FatalCommand is { } fatal)
+        {
+            return fatal.ToArray();
+        }
+
         for (int attempt = 1; ; attempt++, number = Prng.Hash(number, 0))
         {
             byte[] command = Make(Words!.Command!, "command", number);

@@ -65,7 +65,10 @@ public sealed partial class SimWorld
         try
         {
             Begin(duration);
-            _underFaults = _livenessBefore = _work.Writes && HasEveryRequest ? new LivenessUnderFaults(this) : null;
+
+            // A fatal command stops a cluster until all of its servers are back.
+            bool isLive = _work.Writes && HasEveryRequest && Options.FatalCommand is null;
+            _underFaults = _livenessBefore = isLive ? new LivenessUnderFaults(this) : null;
             RunFor(duration);
             _times.End();
             if (LullOf() is { Nanos: > 0 } lull)

@@ -92,7 +92,7 @@ public sealed class WireRoundTripTests
         ];
 
         // Samples are made of public types. These have tests of their own.
-        Type[] hidden = [typeof(ReadIndexRequest), typeof(ReadIndexReply), typeof(TickCommand)];
+        Type[] hidden = [typeof(ReadIndexRequest), typeof(ReadIndexReply), typeof(TickCommand), typeof(SkipCommand)];
         Assert.Empty(all.Except(seen).Except(neverSent).Except(hidden));
     }
 

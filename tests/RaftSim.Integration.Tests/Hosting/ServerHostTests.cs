@@ -177,7 +177,10 @@ public sealed class ServerHostTests
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(reply).Kind);
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
             () => server.Completion.WaitAsync(Quick.SafetyNet));
-        Assert.Matches("^the state machine failed at index [0-9]+: cannot add 13$", failure.Message);
+        Assert.Matches(
+            "^the state machine failed at index [0-9]+: cannot add 13; if this stops every server, skip the command by starting "
+                + "all of them with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
+            failure.Message);
     }
 
     // Goal: a state machine that never returns does not keep its server, and with it the process, from ending.

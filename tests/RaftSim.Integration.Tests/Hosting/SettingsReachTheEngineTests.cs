@@ -28,7 +28,7 @@ public sealed class SettingsReachTheEngineTests : IDisposable
     [Fact]
     public async Task Every_setting_reaches_the_running_engine()
     {
-        RaftServerOptions options = new() { DataFolder = _folder.Path };
+        RaftServerOptions options = new() { Name = "s", DataFolder = _folder.Path };
         options.Meta["zone"] = "a";
         options.Join.Add(new ServerAddress("other:1"));
         PropertyInfo[] settings = [.. typeof(RaftServerOptions).GetProperties()
@@ -74,6 +74,7 @@ public sealed class SettingsReachTheEngineTests : IDisposable
         long number => (number / 2) + 1,
         ulong number => (number / 2) + 1,
         Duration span => (span / 2) + new Duration(1),
+        "" => "57-9f3a12c4",
         string text => text + "x",
         ServerId => new ServerId("another"),
         ServerAddress => new ServerAddress("another:1"),

@@ -53,6 +53,7 @@ public sealed class EveryCheckerTests
         ["replies-owed"] = typeof(OwedStepsTests),
         ["required"] = typeof(RunTimesTests),
         ["same-answers"] = typeof(OwnMachineTests),
+        ["same-skips"] = typeof(FatalCommandTests),
         ["same-state"] = typeof(BrokenWorldTests),
         ["scenario"] = typeof(SimScenarioTests),
         ["sessions-last"] = typeof(PlantedDefectTests),

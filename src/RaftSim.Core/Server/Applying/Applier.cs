@@ -17,7 +17,6 @@ internal sealed class Applier
     private readonly Reporter _events;
     private readonly Callers _callers;
     private readonly LostWrites _lostWrites;
-    private readonly IApplyStage _apply;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
     private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _resultsWanted = new();
@@ -34,7 +33,7 @@ internal sealed class Applier
         _events = events;
         _callers = callers;
         _lostWrites = lostWrites;
-        _apply = apply;
+        Gate = new SkipGate(self, events, apply);
         Restores = new RestoreProgress(self, events, _replicated);
     }
 
@@ -42,6 +41,9 @@ internal sealed class Applier
     public ClusterState State => _replicated.Cluster;
 
     public RestoreProgress Restores { get; }
+
+    /// <summary>The only way to the apply stage.</summary>
+    public SkipGate Gate { get; }
 
     public EventBuffer Events { get; } = new();
 
@@ -87,6 +89,7 @@ internal sealed class Applier
         if (_forStateMachine.Count > 0)
         {
             SubmitToStateMachine();
+            Gate.Release();
         }
         else if (Submitted > _applied && !_isApplying)
         {
@@ -137,7 +140,7 @@ internal sealed class Applier
 
     /// <summary>Returns the cluster's own part of a snapshot that ends at <see cref="Submitted"/>.</summary>
     public byte[] CapturePrefix(SnapshotHandle handle) =>
-        _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration);
+        _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
 
     /// <summary>Notes when the state machine wanted to be woken after an index, unless a later wish is known.</summary>
     public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
@@ -155,6 +158,7 @@ internal sealed class Applier
     public void Recover(SnapshotManifest manifest, LogIndex last)
     {
         State.Restore(manifest);
+        Gate.Restore(manifest.Skips, last);
         Events.NoteReplacement(last, State.IndexShift);
         Submitted = _applied = _lastHandedOver = last;
     }
@@ -163,6 +167,7 @@ internal sealed class Applier
     public void Install(SnapshotManifest manifest, LogPosition last)
     {
         State.Restore(manifest);
+        Gate.Restore(manifest.Skips, last.Index);
         Events.NoteReplacement(last.Index, State.IndexShift);
         Submitted = _lastHandedOver = last.Index;
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
@@ -249,6 +254,11 @@ internal sealed class Applier
             return;
         }
 
+        if (command is SkipCommand agreed)
+        {
+            Gate.Agree(agreed.Skip);
+        }
+
         AnnounceCommit();
         ReportSettings(effect == CommandEffect.SettingsWritten);
         if (pending is not null)
@@ -286,7 +296,7 @@ internal sealed class Applier
     {
         _isApplying = true;
         _lastHandedOver = Submitted;
-        _apply.Submit(_forStateMachine.ToArray(), Submitted);
+        Gate.Submit(_forStateMachine.ToArray(), Submitted);
         _forStateMachine.Clear();
     }
 

@@ -14,6 +14,11 @@ internal static class CommandReplies
         (ApplyOutcome.Repeated, _) => new CommandReply(result.RepeatOf, result.Result),
         (ApplyOutcome.RestoreRefused, _) => new ErrorReply(
             ServerErrorKind.Refused, Encoding.UTF8.GetString(result.Result.Span)),
+        (ApplyOutcome.Skipped, _) => new ErrorReply(
+            ServerErrorKind.Refused, "the command was not applied: it stopped the servers, and an operator had it skipped")
+        {
+            Reason = ReasonCode.CommandSkipped,
+        },
         (ApplyOutcome.TooManySessions, _) => new ErrorReply(
             ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are already open"),
         (_, KeepSessionRequest keep) => Gone(ReasonCode.SessionNotOpen,

@@ -36,6 +36,9 @@ public readonly record struct AppliedEntry(
     /// <summary>Whether the entry only passes the time.</summary>
     internal bool IsTick { get; init; }
 
+    /// <summary>The calls of the state machine that the cluster leaves out; <see langword="null"/> for none.</summary>
+    internal Skip[]? Skips { get; init; }
+
     /// <summary>Receives what the state machine publishes; <see langword="null"/> outside of a server.</summary>
     internal EventCollector? Collector { get; init; }
 

@@ -27,6 +27,9 @@ public enum CommandEffect : byte
 
     /// <summary>The records were kept: a check-and-set index did not match, or there would be too many bytes.</summary>
     RecordsKept,
+
+    /// <summary>Nothing here: the servers have agreed to leave out an earlier call of the state machine.</summary>
+    SkipAgreed,
 }
 
 /// <summary>
@@ -81,6 +84,9 @@ public sealed class ReplicatedState
             case WriteRecordsCommand write:
                 entry = default;
                 return Cluster.Records.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept;
+            case SkipCommand:
+                entry = default;
+                return CommandEffect.SkipAgreed;
             case RestoreCommand restore:
                 return ApplyRestore(restore, index, term, out entry);
             default:
@@ -160,7 +166,7 @@ public sealed class ReplicatedState
     /// <summary>
     /// Returns the first bytes of a snapshot's content: everything except the sessions and the state machine.
     /// </summary>
-    internal byte[] CapturePrefix(LogIndex configurationIndex, ReadOnlyMemory<byte> configuration) =>
+    internal byte[] CapturePrefix(LogIndex configurationIndex, ReadOnlyMemory<byte> configuration, Skip[]? skips = null) =>
         SnapshotPrefix.Of(SnapshotMap.Encode(new SnapshotManifest(
             configurationIndex,
             configuration,
@@ -173,6 +179,7 @@ public sealed class ReplicatedState
             RecordsIndex = Cluster.Records.Index,
             Clock = Cluster.Clock,
             UsedVersion = Cluster.UsedVersion,
+            Skips = skips ?? [],
             IndexShift = Cluster.IndexShift,
         }));
 

@@ -29,16 +29,20 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>When the state machine wants to be woken. It is asked once after each change: that may be costly.</summary>
     internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, Inner.WakeAt)).Time;
 
+    /// <summary>The time for which the last entry called Wake, until that entry has got past the call.</summary>
+    internal TimeSpan? WakingAt { get; private set; }
+
     /// <summary>Whether an entry with this result was passed to the user's state machine.</summary>
     public static bool IsForMachine(in AppliedEntry entry, in ApplyResult result) =>
         result.Outcome == ApplyOutcome.Applied && entry is { Restore: null, IsTick: false }
         && entry.Session is null or { Verb: SessionVerb.Propose };
 
     /// <summary>Applies one committed entry, and returns its result.</summary>
-    public ApplyResult Apply(in AppliedEntry entry) => Carry(entry) with { WakeAt = WakeAt };
+    public ApplyResult Apply(in AppliedEntry entry) => Carry(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
 
     private ApplyResult Carry(in AppliedEntry entry)
     {
+        WakingAt = null;
         if (entry.Restore is not null)
         {
             return Restore(entry, entry.Restore.Verb);
@@ -52,8 +56,9 @@ public sealed class SessionMachine(IStateMachine machine)
         AppliedEntry shown =
             entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events };
         _events.Open();
-        if (WakeAt <= entry.ClusterTime)
+        if (Skip.DueAt(entry, WakeAt) <= entry.ClusterTime)
         {
+            WakingAt = WakeAt;
             Inner.Wake(shown with { Payload = default, Session = null });
             NoteChange();
         }
@@ -63,16 +68,22 @@ public sealed class SessionMachine(IStateMachine machine)
             return new ApplyResult(entry.Index, default) { Events = _events.Close(shown.Index) };
         }
 
+        WakingAt = null;
         _result.ResetWrittenCount();
-        Inner.Apply(shown, _result);
-        NoteChange();
+        ApplyOutcome outcome = Skip.OmitsCommand(entry) ? ApplyOutcome.Skipped : ApplyOutcome.Applied;
+        if (outcome == ApplyOutcome.Applied)
+        {
+            Inner.Apply(shown, _result);
+            NoteChange();
+        }
+
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.Remember(shown.Index, entry.Session.Target, result, entry.Session.ForgetsGaps);
+            _sessions.Remember(shown.Index, entry.Session.Target, result, entry.Session.ForgetsGaps, outcome);
         }
 
-        return new ApplyResult(entry.Index, result) { Events = _events.Close(shown.Index) };
+        return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(shown.Index) };
     }
 
     /// <summary>Notes that the state may have changed.</summary>

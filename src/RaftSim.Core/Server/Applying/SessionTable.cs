@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 /// <summary>The answer to a command of a session.</summary>
 /// <param name="Index">The index at which the command was applied.</param>
 /// <param name="Result">The answer of the state machine.</param>
-internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byte> Result);
+/// <param name="IsSkipped">Whether the command was skipped instead.</param>
+internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
 
 /// <summary>A session as it was after some entry. It never changes, so a snapshot may keep it.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
@@ -75,12 +76,14 @@ internal sealed class SessionTable
     }
 
     /// <summary>Stores the answer to a command that had to be applied.</summary>
-    public void Remember(LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool forgetsGaps = false)
+    public void Remember(
+        LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool forgetsGaps = false,
+        ApplyOutcome outcome = ApplyOutcome.Applied)
     {
         Session session = _sessions[command.Session];
         session = session with
         {
-            Answers = session.Answers.Add(command.Number, new SessionAnswer(index, result)),
+            Answers = session.Answers.Add(command.Number, new SessionAnswer(index, result, outcome == ApplyOutcome.Skipped)),
             AnswerBytes = session.AnswerBytes + result.Length,
         };
         while (session.AnswerBytes > Limits.SessionAnswerBytesMax && session.Answers.Count > 1)
@@ -181,7 +184,7 @@ internal sealed class SessionTable
         }
 
         return session.Answers.TryGetValue(number, out SessionAnswer known)
-            ? new ApplyResult(index, known.Result, ApplyOutcome.Repeated, known.Index)
+            ? new ApplyResult(index, known.Result, known.IsSkipped ? ApplyOutcome.Skipped : ApplyOutcome.Repeated, known.Index)
             : null;
     }
 

@@ -24,6 +24,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     private (ulong Number, ISnapshotSource Source)? _captured;
     private ISnapshotSink? _sink;
 
+    /// <inheritdoc cref="ServerOptions.SkipSetting"/>
+    internal string SkipSetting { get; set; } = nameof(ServerOptions.SkipCommands);
+
     /// <summary>
     /// Applies one committed entry. Throws <see cref="InvariantException"/> if the state machine throws: its state is
     /// then unknown, so the server must stop.
@@ -41,8 +44,20 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}", e);
+            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{Advice(entry)}", e);
         }
+    }
+
+    /// <summary>
+    /// After <see cref="Apply"/> has failed: the <see cref="ServerOptions.SkipCommands"/> that get past the entry;
+    /// <see langword="null"/> if there are none. Earlier skips are included, because a server may not have stored them yet.
+    /// </summary>
+    internal string? WayPast(in AppliedEntry entry)
+    {
+        LogIndex index = entry.Index;
+        return machine.WakingAt is not null || (SessionMachine.IsForMachine(entry, default) && !Skip.OmitsCommand(entry))
+            ? Skip.Join((entry.Skips ?? []).Where(skip => skip.Index <= index).Append(Skip.Of(entry, machine.WakingAt)))
+            : null;
     }
 
     /// <summary>Answers a query. A query changes nothing, so a failure affects only its caller.</summary>
@@ -129,6 +144,11 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine did not answer: {cause.Message}");
+
+    private string Advice(in AppliedEntry entry) => WayPast(entry) is { } value
+        ? $"; if this stops every server, skip {(machine.WakingAt is null ? "the command" : "this call of Wake")} by starting "
+            + $"all of them with the setting {SkipSetting}={value}"
+        : "";
 
     private QueryResult FinishQuery(Action<IBufferWriter<byte>> write)
     {

@@ -23,6 +23,7 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
             AskedAt = isAboutJoin ? envelope.ToAddress : default,
             LeaderAt = self.Raft.Leader.IsNone ? default : members.AddressOf(self.Raft.Leader),
             Rejection = rejection,
+            Applied = question.AwaitedSkip is null ? default : self.Raft.Status.Applied,
         });
     }
 
@@ -44,5 +45,7 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         Intent = wish.Intent,
         CommandLevel = ClusterCommand.ClockLevel,
         CodeVersion = self.CodeVersion,
+        Skips = self.Skips.Agreed,
+        AwaitedSkip = self.Skips.Awaited,
     };
 }

@@ -69,7 +69,8 @@ internal sealed class Proposer(
 
     /// <summary>Proposes a command of this server itself. Returns its index; null if it was not accepted.</summary>
     public LogIndex? ProposeOwn(ClusterCommand command, MonoTime now) =>
-        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command))], now) is { IsAccepted: true } outcome
+        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { Unblocks = command is SkipCommand }], now)
+            is { IsAccepted: true } outcome
             ? outcome.First
             : null;
 

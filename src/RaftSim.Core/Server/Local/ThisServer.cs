@@ -20,6 +20,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 
+    /// <summary>The calls of the state machine that are left out, or about to be.</summary>
+    public SkipState Skips { get; } = new();
+
     /// <summary>The server's id; none until the data folder has been read.</summary>
     public ServerId Id { get; private set; }
 

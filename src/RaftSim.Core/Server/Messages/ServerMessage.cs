@@ -174,6 +174,15 @@ public sealed record Announcement
     /// <summary>The sender's <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal int CodeVersion { get; init; }
 
+    /// <inheritdoc cref="SkipState.Agreed"/>
+    internal Skip[] Skips { get; init; } = [];
+
+    /// <inheritdoc cref="SkipState.Awaited"/>
+    internal Skip? AwaitedSkip { get; init; }
+
+    /// <summary>In the answer to a server that awaits a skip: the last entry that the sender has applied.</summary>
+    internal LogIndex Applied { get; init; }
+
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
     internal ServerAddress NotAt { get; init; }
 }

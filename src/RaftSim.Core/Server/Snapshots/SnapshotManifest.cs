@@ -32,4 +32,7 @@ public sealed record SnapshotManifest(
 
     /// <inheritdoc cref="ClusterState.UsedVersion"/>
     internal int UsedVersion { get; init; }
+
+    /// <inheritdoc cref="SkipState.Agreed"/>
+    internal Skip[] Skips { get; init; } = [];
 }

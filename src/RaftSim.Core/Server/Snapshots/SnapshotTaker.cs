@@ -27,7 +27,7 @@ internal sealed class SnapshotTaker(
     public void BeginIfDue(MonoTime servedUntil, MonoTime now)
     {
         LogIndex last = self.Raft.SnapshotEnd.Index;
-        if (_takesNone || _taking is not null || applier.IsAdopting
+        if (_takesNone || _taking is not null || applier.IsAdopting || applier.Gate.IsHolding
             || applier.Restores.Current is not null || applier.Submitted <= last || now < _notBefore)
         {
             return;

@@ -1,0 +1,79 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Decides about the skip for which this server waits. The leader proposes it when every server of the configuration waits for
+/// it, so that none has applied the command, and all know the new entry. If one has applied it, this server stops.
+/// </summary>
+internal sealed class SkipAgreement(
+    ThisServer self, Reporter events, Identities identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
+    Announcer announcer, Proposer proposer)
+{
+    private (Term Term, Skip Skip) _proposed;
+    private Skip? _asked;
+
+    /// <summary>When the other servers are asked again.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Handles the announcement of another server.</summary>
+    public void Hear(in Envelope envelope, Announcement announcement)
+    {
+        gate.Hear(announcement.Skips);
+        if (self.Skips.Awaited is { } skip && envelope.Cluster == self.Cluster
+            && announcement.Applied >= skip.Index && !announcement.Skips.Contains(skip))
+        {
+            shutdown.Fail($"{self.Options.Name} cannot skip {skip.What}, because {announcement.Name} has applied it: remove "
+                + $"{skip} from {self.Options.SkipSetting}, and look for the cause of the failure on this server");
+        }
+    }
+
+    /// <summary>Does what is due. Returns whether that may have produced new output of the consensus.</summary>
+    public bool Advance(MonoTime now)
+    {
+        gate.Release();
+        if (gate.Failure is { } failure)
+        {
+            shutdown.Fail(failure);
+            return false;
+        }
+
+        if (self.Skips.Awaited is not { } skip)
+        {
+            NextDeadline = MonoTime.Never;
+            return false;
+        }
+
+        List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
+        List<ConfiguredServer> missing = others.FindAll(server => members.Find(server)?.Announcement?.AwaitedSkip != skip);
+        if (skip != _asked || now >= NextDeadline)
+        {
+            if (skip == _asked && missing.Count > 0)
+            {
+                Report(skip, string.Join(", ", missing.Select(server => members.Display(server.Id))));
+            }
+
+            (_asked, NextDeadline) = (skip, now + self.Options.AnnounceInterval);
+            others.ForEach(server => announcer.Announce(members.AddressOf(server), wantsAnswer: true));
+        }
+
+        return missing.Count == 0 && TryPropose(skip, now);
+    }
+
+    private void Report(Skip skip, string missing) => events.RefuseOnce(EventAction.Contact, ReasonCode.NotKnown,
+        $"{skip.What} is skipped only when all servers agree: start {missing} with {skip} in {self.Options.SkipSetting}, "
+        + "and remove a server that cannot start from the cluster", self.Id);
+
+    private bool TryPropose(Skip skip, MonoTime now)
+    {
+        if (self.Raft.Role != RaftRole.Leader || _proposed == (self.Raft.Term, skip))
+        {
+            return false;
+        }
+
+        SkipCommand command = new(skip) { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now) };
+        bool isAccepted = proposer.ProposeOwn(command, now) is not null;
+        _proposed = isAccepted ? (self.Raft.Term, skip) : default;
+        return isAccepted;
+    }
+}

@@ -1,0 +1,14 @@
+namespace RaftSim.Server;
+
+/// <summary>What a server tells the others about skips.</summary>
+internal sealed class SkipState
+{
+    /// <summary>
+    /// The skips that the cluster has committed, as far as this server knows. Its state machine has obeyed each one that it has
+    /// reached. The array is replaced, never changed.
+    /// </summary>
+    public Skip[] Agreed { get; set; } = [];
+
+    /// <summary>The skip from this server's settings before which its state machine waits, if any.</summary>
+    public Skip? Awaited { get; set; }
+}

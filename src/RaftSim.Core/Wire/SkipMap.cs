@@ -1,0 +1,12 @@
+using RaftSim.Server;
+
+namespace RaftSim.Wire;
+
+/// <summary>Reads skips, which are sent and stored as text.</summary>
+internal static class SkipMap
+{
+    public static Skip One(string text) => Skip.Parse(text) ?? throw new WireFormatException("a skip is invalid");
+
+    public static Skip[] All(string text) =>
+        text.Length == 0 ? [] : Skip.Split(text) ?? throw new WireFormatException("a list of skips is invalid");
+}

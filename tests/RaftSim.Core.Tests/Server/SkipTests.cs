@@ -1,0 +1,94 @@
+using System.Buffers;
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests the values of SkipCommands, and what a state machine sees of a skipped entry.</summary>
+public sealed class SkipTests
+{
+    private static readonly AppliedEntry _entry = new(new(57), new(3), default, new(new("s1"), 11, 4), new byte[] { 1 });
+
+    // Goal: a value names one entry, and not the same index of another term, request or cluster.
+    [Fact]
+    public void A_value_names_one_entry()
+    {
+        Skip skip = Skip.Of(_entry, null);
+        Assert.True(skip.Names(_entry));
+        Assert.False(skip.Names(_entry with { Term = new(4) }));
+        Assert.False(skip.Names(_entry with { Command = new(new("s1"), 12, 4) }));
+        Assert.False(skip.Names(_entry with { Command = new(new("s1"), 11, 5) }));
+        Assert.False((skip with { WakeAt = TimeSpan.Zero }).Names(_entry));
+    }
+
+    // Goal: the check is stored in logs, so it never changes.
+    [Fact]
+    public void The_check_is_stable() =>
+        Assert.Equal(new Skip(new(57), Crc32C.Compute("57 3 11 4 "u8), null), Skip.Of(_entry, null));
+
+    // Goal: every value survives its text, the log and a snapshot.
+    [Fact]
+    public void Values_survive_text_and_wire()
+    {
+        Skip[] skips = [Skip.Of(_entry, null), Skip.Of(_entry, TimeSpan.Zero), Skip.Of(_entry, TimeSpan.MinValue)];
+        Assert.Equal(skips, Skip.Split(Skip.Join(skips)));
+        SkipCommand command = new(skips[1]) { Id = _entry.Command, Time = default };
+        Assert.Equal(command, WireCodec.DecodeCommand(WireCodec.EncodeCommand(command)));
+        SnapshotManifest manifest = new(default, default, null, default, default, default) { Skips = skips };
+        Assert.Equal(skips, SnapshotMap.Decode(SnapshotMap.Encode(manifest)).Skips);
+    }
+
+    // Goal: a value that no error has named is refused with one line.
+    [Theory]
+    [InlineData("57")]
+    [InlineData("true")]
+    [InlineData("57-9f3a12c")]
+    [InlineData("57-9f3a12c4-")]
+    [InlineData("57-9f3a12c4,58")]
+    public void A_malformed_value_is_refused(string value)
+    {
+        ServerAddress address = new("s1:1");
+        ServerOptions options = new()
+        {
+            Name = "s1",
+            Address = address,
+            Peers = [new("s1", address)],
+            WallClockOrigin = default,
+            SkipCommands = value,
+        };
+        Assert.Equal(
+            [$"SkipCommands \"{value}\": must be the value that the error of the state machine names, such as 57-9f3a12c4"],
+            options.Problems());
+    }
+
+    // Goal: a copy of a skipped command of a session is refused too, even after a snapshot.
+    [Fact]
+    public void A_session_remembers_a_skipped_command()
+    {
+        SessionMachine machine = new(new Thrower());
+        machine.Apply(_entry with { Index = new(1), Session = new(SessionVerb.Open, default, Duration.Seconds(1), default) });
+        AppliedEntry first = _entry with { Session = new(SessionVerb.Propose, new(new(1), 1, 1), default, default) };
+        Assert.Equal(ApplyOutcome.Skipped, machine.Apply(first with { Skips = [Skip.Of(first, null)] }).Outcome);
+
+        SessionMachine restored = new(new Thrower());
+        using ISnapshotSource source = machine.Capture()!;
+        using ISnapshotSink sink = restored.BeginRestore();
+        byte[] buffer = new byte[4_096];
+        for (int length = source.Read(buffer); length > 0; length = source.Read(buffer))
+        {
+            sink.Write(buffer.AsSpan(0, length));
+        }
+
+        sink.Commit();
+        Assert.Equal(ApplyOutcome.Skipped, restored.Apply(first with { Index = new(58) }).Outcome);
+    }
+
+    private sealed class Thrower : SimpleStateMachine
+    {
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => throw new InvalidOperationException();
+
+        protected override void Save(IBufferWriter<byte> state) { }
+
+        protected override void Load(ReadOnlyMemory<byte> state) { }
+    }
+}

@@ -1,0 +1,136 @@
+using System.Buffers;
+using System.Threading.Channels;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests the way out of a fatal command on real servers.</summary>
+public sealed class SkipCommandsTests
+{
+    private static readonly byte[] _fatal = SumMachine.Add(13).Payload.ToArray();
+
+    // Goal: following the errors gets a cluster past a command that a session repeats. The session gets a refusal. The skip then
+    // holds without the setting, for a build that accepts the command, and on a new server.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_error_names_the_way_out(string engine)
+    {
+        using TemporaryFolder folder = new();
+        long? fears = 13;
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: folder.Path, stateMachine: _ => new SumMachine(fears) { TakesNone = true }, engine: engine);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
+        await session.ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
+
+        Task fatal = session.ApplyAsync(_fatal);
+        await FollowErrorsAsync(cluster, () => fatal.IsCompleted);
+        RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(() => fatal);
+        Assert.Equal(RaftRequestError.Refused, refusal.Error);
+        Assert.Contains("an operator had it skipped", refusal.Message, StringComparison.Ordinal);
+        await session.ApplyAsync(SumMachine.Add(2).Payload).WaitAsync(Quick.SafetyNet);
+        await RequireSumAsync(cluster, 3);
+
+        fears = null;
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        foreach (LocalServer server in cluster.Servers)
+        {
+            server.SkipCommands = "";
+            await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        }
+
+        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await RequireSumAsync(cluster, 3);
+        await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
+        await RequireSumAsync(cluster, 3);
+    }
+
+    // Goal: a call of Wake that throws is skipped, and the state machine is woken again for another time.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_call_of_Wake_can_be_skipped(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster =
+            await Quick.StartAsync(servers: 1, folder: folder.Path, stateMachine: _ => new Alarm(), engine: engine);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
+        Task<ReadOnlyMemory<byte>> wakes = SetAsync();
+        await FollowErrorsAsync(cluster, () => wakes.IsCompleted);
+        Assert.Equal([1], (await wakes).ToArray());
+        Assert.Matches("^[0-9]+-[0-9a-f]{8}-1$", cluster.Servers[0].SkipCommands);
+
+        async Task<ReadOnlyMemory<byte>> SetAsync()
+        {
+            await session.ApplyAsync(new byte[] { 1 });
+            await session.ApplyAsync(new byte[] { 2 });
+            return await session.ApplyAsync(new byte[] { 3 });
+        }
+    }
+
+    // Goal: the value of another entry gets one line, and every command is applied.
+    [Fact]
+    public async Task A_wrong_value_changes_nothing()
+    {
+        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.SkipCommands = "5-00000000");
+        Channel<string> lines = Channel.CreateUnbounded<string>();
+        using IDisposable watching = server.Subscribe(raised =>
+            _ = raised.Kind == ServerEventKind.Refused && lines.Writer.TryWrite(raised.Text));
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        for (int i = 1; i <= 6; i++)
+        {
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        }
+
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        lines.Writer.Complete();
+        Assert.Equal(
+            ["SkipCommands=5-00000000 has no effect: s1 has no such entry to apply"],
+            await lines.Reader.ReadAllAsync().ToArrayAsync());
+    }
+
+    // Starts every server that has stopped with the value from the error.
+    private static Task<LocalCluster> FollowErrorsAsync(LocalCluster cluster, Func<bool> isDone) =>
+        Quick.UntilAsync(cluster, async () =>
+        {
+            if (cluster.Completion.Exception?.InnerException is { } failure)
+            {
+                foreach (LocalServer server in cluster.Servers.Where(server => !server.IsRunning))
+                {
+                    server.SkipCommands = failure.Message.Split("SkipCommands=")[1];
+                    await server.StartAsync();
+                }
+            }
+
+            return isDone() ? cluster : null;
+        });
+
+    private static async Task RequireSumAsync(LocalCluster cluster, long sum)
+    {
+        foreach (LocalServer server in cluster.Servers)
+        {
+            QueryReply reply = await Quick.UntilAsync(
+                cluster, async () => await server.RequestAsync(new QueryRequest("?"u8.ToArray())) as QueryReply);
+            Assert.Equal(sum, SumMachine.SumOf(reply));
+        }
+    }
+
+    // A command sets the time, in ticks, and is answered with the number of wakes. Wake throws for the time 1.
+    private sealed class Alarm : IStateMachine
+    {
+        private byte _wakes;
+
+        public TimeSpan? WakeAt { get; private set; }
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+        {
+            WakeAt = new TimeSpan(entry.Payload.Span[0]);
+            result.Write([_wakes]);
+        }
+
+        public void Wake(in AppliedEntry entry)
+        {
+            _wakes += WakeAt?.Ticks == 1 ? throw new InvalidOperationException("too early") : (byte)1;
+            WakeAt = null;
+        }
+    }
+}
