@@ -31,6 +31,9 @@ internal sealed class Lookup<TKey, TValue>(IEqualityComparer<TKey>? comparer = n
     /// <summary>Removes a key; returns false if it does not exist.</summary>
     public bool Remove(TKey key) => _values.Remove(key);
 
+    /// <summary>Removes a key and gives its value; returns false if the key does not exist.</summary>
+    public bool TryTake(TKey key, out TValue value) => _values.Remove(key, out value!);
+
     /// <summary>Removes all keys.</summary>
     public void Clear() => _values.Clear();
 }

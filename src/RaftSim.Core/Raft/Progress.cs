@@ -46,6 +46,9 @@ internal sealed class Progress(in ConfiguredServer server, LogIndex lastIndex, i
     /// <summary>The latest heartbeat round that the server has answered.</summary>
     public ulong HeardRound { get; private set; }
 
+    /// <summary>Whether the server was in the majority that confirmed the latest confirmed round.</summary>
+    public bool HasConfirmed { get; set; }
+
     /// <summary>While probing: whether an Append is waiting for its answer.</summary>
     public bool IsProbeOut { get; private set; }
 

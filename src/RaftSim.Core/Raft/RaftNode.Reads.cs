@@ -3,11 +3,15 @@ namespace RaftSim.Raft;
 // Linearizable reads that write nothing to the log: dissertation §6.4.
 public sealed partial class RaftNode
 {
+    // For this long after a read round has gone to all servers, further rounds go only to the majority that answered first.
+    private static readonly Duration _narrowSpan = Duration.Milliseconds(5);
+
     // The rounds of heartbeats are numbered for as long as this server lives, so an answer can never be mistaken for
     // the answer to a later round.
     private ulong _readRound;
     private ulong _confirmedRound;
     private bool _isReadRoundDue;
+    private MonoTime _narrowUntil;
     private readonly Queue<WaitingRead> _waitingReads = new();
     private ReadReady[] _readsReady = new ReadReady[4];
     private int _readsReadyCount;
@@ -53,14 +57,53 @@ public sealed partial class RaftNode
         return ProposeResult.Accepted;
     }
 
+    /// <summary>
+    /// Like <see cref="RequestRead"/>, for reads that another server had received before it sent a request in
+    /// this term. That request proves as much as the answer to a heartbeat: when the reads began, its sender had not voted in a
+    /// later term. If the two servers are a majority, no later leader existed then, and no round is needed.
+    /// </summary>
+    internal ProposeResult RequestReadFor(ServerId sender, ulong context, MonoTime now)
+    {
+        Configuration configuration = _configurations.Latest;
+        bool isMajority = configuration.Quorum <= 2 && configuration.IsVoter(_options.Self) && configuration.IsVoter(sender);
+        if (!isMajority || !HasCommittedThisTerm)
+        {
+            return RequestRead(context, now);
+        }
+
+        SetNow(now);
+        Answer(new ReadReady(context, _commit));
+        return ProposeResult.Accepted;
+    }
+
     // Only one round is in progress at a time. It serves all reads that were requested before it. If messages of the round are
     // lost, the next regular heartbeat makes up for them; it also starts a new round if further reads are waiting.
     private void BeginReadRoundIfDue()
     {
-        if (_isReadRoundDue && _confirmedRound == _readRound)
+        if (!_isReadRoundDue || _confirmedRound != _readRound)
         {
-            SendHeartbeats();
+            return;
         }
+
+        if (_now >= _narrowUntil)
+        {
+            _narrowUntil = _now + _narrowSpan;
+            SendHeartbeats();
+            return;
+        }
+
+        // One of these servers may have failed since, so the regular heartbeat comes early.
+        _heartbeatDeadline = MonoTime.Min(_heartbeatDeadline, _narrowUntil);
+        NextReadRound();
+        foreach (Progress p in _progress)
+        {
+            if (p.HasConfirmed)
+            {
+                SendHeartbeat(p);
+            }
+        }
+
+        ConfirmReads();
     }
 
     private void NextReadRound()
@@ -83,7 +126,15 @@ public sealed partial class RaftNode
         }
 
         ulong heard = ReachedByMajority(ref _rounds, _readRound, static p => p.HeardRound);
-        _confirmedRound = Math.Max(_confirmedRound, heard);
+        if (heard > _confirmedRound)
+        {
+            _confirmedRound = heard;
+            foreach (Progress p in _progress)
+            {
+                p.HasConfirmed = p.IsVoter && p.HeardRound >= heard;
+            }
+        }
+
         RenewLease(heard);
         while (_waitingReads.TryPeek(out WaitingRead read) && read.Round <= _confirmedRound)
         {
@@ -115,6 +166,7 @@ public sealed partial class RaftNode
         _readsReadyCount = 0;
         _isReadRoundDue = false;
         _confirmedRound = _readRound;
+        _narrowUntil = default;
     }
 
     private readonly record struct WaitingRead(ulong Round, ReadReady Answer);

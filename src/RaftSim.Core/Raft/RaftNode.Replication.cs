@@ -30,17 +30,19 @@ public sealed partial class RaftNode
         NextReadRound();
         foreach (Progress p in _progress)
         {
-            Post(new()
-            {
-                Kind = RaftMessageKind.Heartbeat, From = _options.Self, To = p.Id, Term = _term, AddedAt = p.AddedAt,
-                // After the match, the receiver's log may differ, so it must not treat those entries as committed.
-                Commit = LogIndex.Min(p.Match, _commit), Round = _readRound,
-            });
+            SendHeartbeat(p);
         }
 
         // If this leader is the only voter, the round is answered immediately.
         ConfirmReads();
     }
+
+    private void SendHeartbeat(Progress p) => Post(new()
+    {
+        Kind = RaftMessageKind.Heartbeat, From = _options.Self, To = p.Id, Term = _term, AddedAt = p.AddedAt,
+        // After the match, the receiver's log may differ, so it must not treat those entries as committed.
+        Commit = LogIndex.Min(p.Match, _commit), Round = _readRound,
+    });
 
     // Called once for each Ready, to send everything proposed since the last one in as few Appends as possible. If neither the
     // log nor the commit index has moved, only servers that replied or could not be reached may need a message.

@@ -108,7 +108,7 @@ public sealed class ServerNode
         _skips = new SkipAgreement(
             _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer);
 
-        _reads = new Reads(_self, identities, callers.Pending);
+        _reads = new Reads(_self, identities, _members, callers.Pending);
         _queries = new Queries(identities, callers, _applier, _applier.Gate);
         _followerReads = new FollowerReads(_self, identities, _members, _outbox, callers.Pending, _applier, _queries);
         RequestTable table = new(

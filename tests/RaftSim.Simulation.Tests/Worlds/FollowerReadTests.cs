@@ -75,12 +75,27 @@ public sealed class FollowerReadTests
         Assert.Equal([follower], traffic.Answerers);
     }
 
+    // Goal: among three voters the request itself confirms the leader, which answers at once. Among five, it must ask others.
+    [Theory]
+    [InlineData(3, 1)]
+    [InlineData(5, 0)]
+    public void The_leader_answers_at_once_if_it_is_a_majority_with_the_follower(int servers, int replies)
+    {
+        (SimWorld world, Traffic traffic, _, int follower) = Start(servers);
+        world.RunFor(Duration.Seconds(20));
+        SimRequest query = Ask(world, follower);
+        world.Await(() => traffic.Heard == 1, "a request");
+        Assert.Equal(replies, traffic.Replies);
+        world.Await(() => query.IsOver, "an answer");
+        Assert.IsType<QueryReply>(query.Reply);
+    }
+
     private static SimRequest Ask(SimWorld world, int server) => world.Request(server, new QueryRequest(default));
 
-    private static (SimWorld World, Traffic Traffic, int Leader, int Follower) Start()
+    private static (SimWorld World, Traffic Traffic, int Leader, int Follower) Start(int servers = 3)
     {
         Traffic traffic = new();
-        SimWorld world = new(31, 3, new SimOptions { Checkers = [traffic] });
+        SimWorld world = new(31, servers, new SimOptions { Checkers = [traffic] });
         int leader = world.AwaitLeader();
         world.RunFor(Duration.Seconds(3));
         return (world, traffic, leader, world.Next(leader));
@@ -94,6 +109,8 @@ public sealed class FollowerReadTests
 
         public int Requests { get; private set; }
 
+        public int Heard { get; private set; }
+
         public int Replies { get; private set; }
 
         public int Arrived { get; private set; }
@@ -106,7 +123,10 @@ public sealed class FollowerReadTests
             Replies += envelope.Message.Body is ForwardedReply { Reply: ReadIndexReply } ? 1 : 0;
         }
 
-        public void Received(int server, in Envelope envelope) =>
+        public void Received(int server, in Envelope envelope)
+        {
+            Heard += envelope.Message.Body is ForwardedRequest { Request: ReadIndexRequest } ? 1 : 0;
             Arrived += envelope.Message.Body is ForwardedReply { Reply: ReadIndexReply } ? 1 : 0;
+        }
     }
 }

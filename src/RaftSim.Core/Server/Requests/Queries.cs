@@ -6,7 +6,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
     // Leaves room in the message for everything around the answer. A larger message is not sent, and the query would be repeated.
     private const int ForwardedAnswerMax = Limits.MessageBytesMax - (64 << 10);
 
-    private readonly SortedDictionary<ulong, PendingRequest> _queries = [];
+    private readonly Lookup<ulong, PendingRequest> _queries = new();
 
     /// <summary>
     /// Queues the query after everything that was passed to the state machine so far, so that it finds all of that applied.
@@ -31,7 +31,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
     /// <summary>Passes the answer of the state machine on, if the caller still waits.</summary>
     public void Complete(ulong number, QueryResult result)
     {
-        if (_queries.Remove(number, out PendingRequest? pending) && pending.Stage == PendingStage.Querying)
+        if (_queries.TryTake(number, out PendingRequest pending) && pending.Stage == PendingStage.Querying)
         {
             callers.Complete(pending, (result.Result, pending.ForwardedBy) switch
             {

@@ -5,16 +5,18 @@ namespace RaftSim.Server;
 /// <summary>
 /// Makes reads linearizable: an answer was current at some moment between the request and the answer (dissertation §6.4).
 /// </summary>
-internal sealed class Reads(ThisServer self, Identities identities, PendingRequests requests)
+internal sealed class Reads(ThisServer self, Identities identities, MemberDirectory members, PendingRequests requests)
 {
-    private readonly SortedDictionary<ulong, PendingRequest> _reads = [];
+    private readonly Lookup<ulong, PendingRequest> _reads = new();
     private readonly Queue<ReadReady> _confirmed = new();
 
     /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
     public void Begin(PendingRequest pending, MonoTime now)
     {
         ulong number = identities.NextNumber();
-        if (self.Raft.RequestRead(number, now) == ProposeResult.Accepted)
+        ProposeResult result = pending is { Request: ReadIndexRequest, ForwardedBy: { } by } && IsFromItsPlace(by)
+            && self.BuiltIn is { } raft ? raft.RequestReadFor(by.Id, number, now) : self.Raft.RequestRead(number, now);
+        if (result == ProposeResult.Accepted)
         {
             requests.MarkUnderWay(pending, PendingStage.Reading);
             _reads.Add(number, pending);
@@ -45,7 +47,7 @@ internal sealed class Reads(ThisServer self, Identities identities, PendingReque
     {
         while (_confirmed.TryDequeue(out ReadReady read))
         {
-            if (_reads.Remove(read.Context, out PendingRequest? pending) && pending.Stage == PendingStage.Reading)
+            if (_reads.TryTake(read.Context, out PendingRequest pending) && pending.Stage == PendingStage.Reading)
             {
                 pending.Index = read.Index;
                 return pending;
@@ -60,15 +62,12 @@ internal sealed class Reads(ThisServer self, Identities identities, PendingReque
     /// </summary>
     public void Abandon()
     {
-        foreach (PendingRequest pending in _reads.Values)
-        {
-            if (pending.Stage == PendingStage.Reading)
-            {
-                requests.MarkWaiting(pending);
-            }
-        }
-
+        requests.Of(PendingStage.Reading).ForEach(requests.MarkWaiting);
         _reads.Clear();
         _confirmed.Clear();
     }
+
+    // As with the answer to a heartbeat, neither a server with a new disk nor a copy of a server speaks for the configured one.
+    private bool IsFromItsPlace(in ForwardOrigin by) => self.Raft.Configuration.TryFind(by.Id, out ConfiguredServer server)
+        && server.Disk == by.Disk && members.Places.IsAt(server, by.Address);
 }

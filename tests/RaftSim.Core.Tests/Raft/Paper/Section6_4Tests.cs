@@ -139,6 +139,72 @@ public sealed class Section6_4Tests
         Assert.NotEqual(leader, cluster.Leader);
     }
 
+    // Goal: a round that closely follows another asks only the majority that answered first, and needs all of its answers.
+    [Fact]
+    public void Rounds_in_quick_succession_go_to_the_fastest_majority()
+    {
+        TestServer leader = LeaderAfterRound();
+        Read(leader, 2);
+        RaftMessage[] sent = Heartbeats(leader);
+        Assert.Equal([TestCluster.Id(3), TestCluster.Id(5)], sent.Select(m => m.To));
+
+        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = sent[0].Round });
+        Assert.Single(leader.Reads);
+        leader.Step(Lone.HeartbeatReply(5, 2) with { Round = sent[0].Round });
+        Assert.Equal(2, leader.Reads.Count);
+    }
+
+    // Goal: if a server of that majority has failed, all servers are asked after 5 ms, not after a whole interval.
+    [Fact]
+    public void A_failed_server_of_the_fastest_majority_delays_a_read_only_briefly()
+    {
+        TestServer leader = LeaderAfterRound();
+        Read(leader, 2);
+        leader.TakeSent();
+        Assert.Equal(leader.Now + Duration.Milliseconds(5), leader.Node.NextDeadline);
+
+        leader.TickToDeadline();
+        RaftMessage[] sent = Heartbeats(leader);
+        Assert.Equal(4, sent.Length);
+        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = sent[0].Round });
+        leader.Step(Lone.HeartbeatReply(4, 2) with { Round = sent[0].Round });
+        Assert.Equal(2, leader.Reads.Count);
+    }
+
+    // Goal: a follower's request replaces the round only if both are a majority of voters and the leader knows what is committed.
+    [Theory]
+    [InlineData(3, 2, true, true)]
+    [InlineData(4, 2, true, false)]
+    [InlineData(3, 4, true, false)]
+    [InlineData(3, 2, false, false)]
+    public void A_request_of_a_voter_confirms_its_own_reads(int voters, int sender, bool hasCommitted, bool isConfirmed)
+    {
+        TestServer leader = hasCommitted ? ReadyLeader(voters) : Lone.Leader(voters);
+        Read(leader, 1);
+
+        leader.Node.RequestReadFor(TestCluster.Id(sender), 2, leader.Now);
+        leader.Pump();
+
+        Assert.Equal(isConfirmed ? [new ReadReady(2, leader.Status.Commit)] : [], leader.Reads);
+    }
+
+    private static TestServer LeaderAfterRound()
+    {
+        TestServer leader = ReadyLeader(voters: 5);
+        Read(leader, 1);
+        ulong round = leader.TakeSent()[0].Round;
+        foreach (int server in (int[])[5, 3, 2, 4])
+        {
+            leader.Step(Lone.HeartbeatReply(server, 2) with { Round = round });
+        }
+
+        leader.TakeSent();
+        return leader;
+    }
+
+    private static RaftMessage[] Heartbeats(TestServer leader) =>
+        [.. leader.TakeSent().Where(m => m.Kind == RaftMessageKind.Heartbeat)];
+
     private static TestServer ReadyLeader(int voters = 3)
     {
         TestServer leader = Lone.Leader(voters);
