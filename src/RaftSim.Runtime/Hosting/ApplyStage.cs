@@ -52,6 +52,9 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>Called after a result was posted; <see langword="null"/> if the server's own thread handles it.</summary>
     public Action? Posted { get; init; }
 
+    /// <summary>How long the answer to a query may wait for those of the next ones; <see langword="null"/> if never.</summary>
+    public Duration? DeferMax { get; init; }
+
     /// <summary>Whether the calling thread runs the state machine or one of its queries.</summary>
     public bool IsCalling => Thread.CurrentThread == _thread || _queries.IsCalling;
 
@@ -183,15 +186,22 @@ internal sealed class ApplyStage : IApplyStage
 
     private void Answer(ulong number, ReadOnlyMemory<byte> query)
     {
-        if (_runner.BeginQuery(query, out Func<QueryResult>? rest) is { } answer)
+        if (_runner.BeginQuery(query, out Func<QueryResult>? rest) is not { } answer)
         {
-            Post(ServerInput.Queried(number, answer));
+            AnswerBeside(number, rest!);
+        }
+        else if (DeferMax is { } limit && _queue.TryPeek(out Job next) && next.Question is not null)
+        {
+            _inbox.TryDefer(ServerInput.Queried(number, answer), limit);
         }
         else
         {
-            _queries.Add(() => Post(ServerInput.Queried(number, rest!())));
+            Post(ServerInput.Queried(number, answer));
         }
     }
+
+    private void AnswerBeside(ulong number, Func<QueryResult> rest) =>
+        _queries.Add(() => Post(ServerInput.Queried(number, rest())));
 
     private void Post(in ServerInput result)
     {

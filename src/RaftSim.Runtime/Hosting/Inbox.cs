@@ -10,7 +10,8 @@ namespace RaftSim.Runtime;
 /// While the server's thread sleeps, a thread that has posted inputs can borrow them and handle them itself. That saves the
 /// time until the other thread runs, which is most of the time of a commit when there is little load.
 /// <para>
-/// Requests can be held back, so that more of them share a round. They keep their order with all other requests.
+/// Requests can be held back, so that more of them share a round. They keep their order with all other requests. A
+/// deferred input does not start a round, but joins the next one.
 /// </para>
 /// </remarks>
 internal sealed class Inbox(MonotonicClock clock, int receivedMax)
@@ -26,6 +27,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     private int _count;
     private int _receivedCount;
     private int _takenCount;
+    private int _deferredCount;
+    private MonoTime _deferredUntil;
     private MonoTime _deadline;
     private MonoTime _sleepsUntil;
     private MonoTime _heldUntil = MonoTime.Never;
@@ -115,6 +118,53 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         return true;
     }
 
+    /// <summary>
+    /// Posts an input that can wait for the next round, for <see cref="EndDeferral"/>, or for the limit, whichever comes first.
+    /// Returns false when the server has stopped.
+    /// </summary>
+    public bool TryDefer(in ServerInput input, Duration limit)
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+            {
+                return false;
+            }
+
+            if (input.Kind == ServerInputKind.Requested)
+            {
+                AddHeld();
+            }
+
+            Add(input);
+            if (_deferredCount++ > 0)
+            {
+                return true;
+            }
+
+            // Later inputs share a limit until it has passed, so that the server's thread is told about it only once.
+            MonoTime now = clock.Now;
+            if (now < _deferredUntil)
+            {
+                return true;
+            }
+
+            _deferredUntil = now + limit;
+        }
+
+        _signal.Set();
+        return true;
+    }
+
+    /// <summary>Makes deferred inputs ordinary ones. <see cref="TryBorrow"/> must follow.</summary>
+    public void EndDeferral()
+    {
+        lock (_gate)
+        {
+            _deferredCount = 0;
+        }
+    }
+
     /// <summary>Posts the requests that were held back. <see cref="TryBorrow"/> must follow.</summary>
     public void Release()
     {
@@ -143,7 +193,9 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                     AddHeld();
                 }
 
-                _isAsleep = _isBorrowed || (_count == 0 && !_isClosed && now < _deadline);
+                bool defers = now < _deferredUntil;
+                _deferredCount = defers ? _deferredCount : 0;
+                _isAsleep = _isBorrowed || (_count == _deferredCount && !_isClosed && now < _deadline);
                 if (!_isAsleep)
                 {
                     inputs = Take();
@@ -153,6 +205,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 // The thread that has borrowed the inputs wakes this one when it returns them.
                 _isWoken &= _isBorrowed;
                 _sleepsUntil = _isBorrowed ? MonoTime.Never : MonoTime.Min(_deadline, _heldUntil);
+                _sleepsUntil = defers ? MonoTime.Min(_sleepsUntil, _deferredUntil) : _sleepsUntil;
             }
 
             clock.Wait(_signal, _sleepsUntil);
@@ -194,7 +247,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
             _deadline = wakes ? default : deadline;
             if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _heldUntil) >= _sleepsUntil)
             {
-                return _count > 0;
+                return _count > _deferredCount;
             }
         }
 
@@ -248,6 +301,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         _takenCount = _count;
         _count = 0;
         _receivedCount = 0;
+        _deferredCount = 0;
         return new ReadOnlySpan<ServerInput>(_taken, 0, _takenCount);
     }
 }

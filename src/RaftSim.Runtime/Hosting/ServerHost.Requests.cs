@@ -75,6 +75,7 @@ public sealed partial class ServerHost
 
         ServerRequest request = call.Request;
         bool isAlone;
+        bool isDeferred;
         lock (_calling)
         {
             if (_calls.Count >= Limits.PendingRequestsMax)
@@ -83,12 +84,13 @@ public sealed partial class ServerHost
             }
 
             bool isHeld = request is ProposeRequest && HoldsCommands;
+            isDeferred = request is QueryRequest && DefersQueries;
 
             // With several callers it is faster to let requests gather until the loop takes them together.
-            isAlone = _handlesAnywhere && _calls.Count == _waits && !isHeld;
+            isAlone = _handlesAnywhere && _calls.Count == _waits && !isHeld && !isDeferred;
             ulong id = call.Id = ++_lastRequestId;
-            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld
-                ? _inbox.TryHold(id, request, HoldMax)
+            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld ? _inbox.TryHold(id, request, HoldMax)
+                : isDeferred ? _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax)
                 : _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone));
             if (!isTaken)
             {
@@ -103,6 +105,10 @@ public sealed partial class ServerHost
         if (isAlone)
         {
             HandleHere();
+        }
+        else if (isDeferred)
+        {
+            ScheduleQueries();
         }
 
         ScheduleBatchIfDue();

@@ -252,6 +252,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             Metrics = _metrics,
             SkipSetting = _options.SkipSetting,
             Posted = _options.Engine is null ? HandleHere : null,
+            DeferMax = MayGather ? HoldMax : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
         if (_transport is TcpTransport { Certificates: null } open)

@@ -6,7 +6,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests how a server gathers the commands of its callers. Source: docs/ARCHITECTURE.md, Threads.</summary>
+/// <summary>Tests how a server gathers the commands and queries of its callers. Source: docs/ARCHITECTURE.md, Threads.</summary>
 public sealed class BatchTests
 {
     private static readonly Duration _hour = Duration.Seconds(3_600);
@@ -109,6 +109,60 @@ public sealed class BatchTests
         Assert.All(await Task.WhenAll(held).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<CommandReply>(reply));
     }
 
+    // Goal: deferred inputs start no round. Each of the documented causes alone sends them into one, in their order.
+    [Theory]
+    [InlineData("time", "Requested Requested")]
+    [InlineData("end", "Requested Requested")]
+    [InlineData("other input", "Requested Requested DiskCompleted")]
+    public async Task Deferred_inputs_wait_for_the_next_round(string cause, string expected)
+    {
+        Task<string> taken = TakeAsync();
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        _inbox.TryDefer(ServerInput.Requested(1, new QueryRequest(default)), _hour);
+        Assert.Equal(_hour.ToTimeSpan(), await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet));
+        _time.Advance(_hour.ToTimeSpan() / 2);
+        _inbox.TryDefer(ServerInput.Requested(2, new QueryRequest(default)), _hour);
+        Assert.Equal(2, _inbox.Depth);
+
+        switch (cause)
+        {
+            case "time":
+                _time.Advance(_hour.ToTimeSpan() / 2);
+                break;
+            case "end":
+                _inbox.EndDeferral();
+                _inbox.Wake();
+                break;
+            default:
+                _inbox.TryPost(ServerInput.DiskCompleted(default));
+                break;
+        }
+
+        Assert.Equal(expected, await taken);
+    }
+
+    // Goal: an answer that waits for those of later queries reaches its caller even if the next query never ends.
+    [Fact]
+    public async Task A_slow_query_does_not_keep_the_answer_to_an_earlier_one()
+    {
+        using ManualResetEventSlim mayApply = new();
+        using ManualResetEventSlim mayAnswer = new();
+        StuckMachine machine = new(mayApply, mayAnswer);
+        await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        _ = server.RequestAsync(SumMachine.Add(1));
+        await machine.Begun.Task.WaitAsync(Quick.SafetyNet);
+        Task<ServerReply> quick = server.RequestAsync(new QueryRequest(default));
+        Task<ServerReply> slow = server.RequestAsync(new QueryRequest(new byte[1]));
+        await server.RequestAsync(new GetRaftConfigurationRequest(false)).WaitAsync(Quick.SafetyNet);
+
+        mayApply.Set();
+
+        Assert.IsType<QueryReply>(await quick.WaitAsync(Quick.SafetyNet));
+        mayAnswer.Set();
+        Assert.IsType<QueryReply>(await slow.WaitAsync(Quick.SafetyNet));
+    }
+
     private Task<string> TakeAsync() => Quick.OnThreadAsync(() =>
     {
         Assert.True(_inbox.TryTake(new MonoTime((_hour * 24).Nanos), out ReadOnlySpan<ServerInput> inputs));
@@ -128,7 +182,7 @@ public sealed class BatchTests
         }
     }
 
-    private sealed class StuckMachine(ManualResetEventSlim mayApply) : IStateMachine
+    private sealed class StuckMachine(ManualResetEventSlim mayApply, ManualResetEventSlim? mayAnswer = null) : IStateMachine
     {
         public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -136,6 +190,14 @@ public sealed class BatchTests
         {
             Begun.TrySetResult();
             mayApply.Wait();
+        }
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+        {
+            if (!query.IsEmpty)
+            {
+                mayAnswer?.Wait();
+            }
         }
     }
 }
