@@ -3,14 +3,16 @@ using RaftSim.Server;
 
 namespace RaftSim.Race;
 
-/// <summary>Answers each command at once and does nothing. With a gRPC port, it shows what the calls alone cost.</summary>
+/// <summary>Answers each request at once and does nothing. With a gRPC port, it shows what the calls alone cost.</summary>
 internal sealed class EmptyServer : IOperator
 {
     private readonly Task<ServerReply> _reply = Task.FromResult<ServerReply>(new CommandReply(new(1), default));
+    private readonly Task<ServerReply> _value = Task.FromResult<ServerReply>(new QueryReply(new(1), Contest.Value));
 
     public string Name => "empty";
 
     public string Region => "global";
 
-    public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) => _reply;
+    public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
+        request is QueryRequest ? _value : _reply;
 }

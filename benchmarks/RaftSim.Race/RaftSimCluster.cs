@@ -69,16 +69,16 @@ internal sealed class RaftSimCluster : IContender
         ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default))),
         ("RemoteServer", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteTogetherAsync(member))),
         ("in process", (member, callers, duration) => LoadInsideAsync("load", member, callers, duration)),
-        .. MeasuresEmptyPort ? [("empty gRPC port (no commits)", LoadEmptyAsync)]
-            : Array.Empty<(string, Func<int, int, TimeSpan, Task<Load>>)>(),
+        .. EmptyPort("empty gRPC port (no commits)", channel => WriteAsync(channel, default)),
     ];
 
     public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays =>
     [
-        ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(member))),
+        ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(_channels[member]))),
         ("RemoteServer", (member, callers, duration) =>
             Load.MeasureAsync(callers, duration, () => ReadContest.ReadAsync(new RaftClient(_remote[member])))),
         ("in process", (member, callers, duration) => LoadInsideAsync("read", member, callers, duration)),
+        .. EmptyPort("empty gRPC port (no server)", ReadAsync),
     ];
 
     public async Task StartAsync()
@@ -118,18 +118,21 @@ internal sealed class RaftSimCluster : IContender
         }
     }
 
-    private async Task ReadAsync(int member) => ReadContest.RequireValue(
-        (await new StateMachine.StateMachineClient(_channels[member]).QueryAsync(_read, _token)).Result.Length);
+    private async Task ReadAsync(GrpcChannel channel) => ReadContest.RequireValue(
+        (await new StateMachine.StateMachineClient(channel).QueryAsync(_read, _token)).Result.Length);
 
     // Has callers inside the member's process write ("load") or read for a while.
     private async Task<Load> LoadInsideAsync(string verb, int member, int callers, TimeSpan duration) => Load.Parse(
         await _members[member]!.AskAsync(
             string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}")));
 
-    private async Task<Load> LoadEmptyAsync(int member, int callers, TimeSpan duration)
+    private (string, Func<int, int, TimeSpan, Task<Load>>)[] EmptyPort(string way, Func<GrpcChannel, Task> call) =>
+        MeasuresEmptyPort ? [(way, (member, callers, duration) => LoadEmptyAsync(member, callers, duration, call))] : [];
+
+    private async Task<Load> LoadEmptyAsync(int member, int callers, TimeSpan duration, Func<GrpcChannel, Task> call)
     {
         using GrpcChannel channel = Channels.To(new Uri(await _members[member]!.AskAsync("empty")).Port);
-        return await Load.MeasureAsync(callers, duration, () => WriteAsync(channel, default));
+        return await Load.MeasureAsync(callers, duration, () => call(channel));
     }
 
     public void Kill(int member) => _members[member]?.Kill();
