@@ -28,6 +28,46 @@ public sealed class MalformedCommandTests
         Assert.Contains(refused, request => request.Request is ProposeRequest { Session: not null });
     }
 
+    // Goal: a follower does not pass a malformed command on to a leader that checks nothing, such as one of an older release.
+    [Fact]
+    public void A_follower_refuses_what_its_leader_would_accept()
+    {
+        IStateMachine? careless = null;
+        SimWorld world = new(1, 3, new() { StateMachine = Create });
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
+        world.RunFor(Duration.Seconds(2));
+        careless = world.StateMachine(world.Leader!.Value);
+        SimRequest request = world.Propose((world.Leader.Value + 1) % 3, new byte[] { 0 });
+        world.RunFor(Duration.Seconds(1));
+        Assert.Equal(ReasonCode.CommandRefused, Assert.IsType<ErrorReply>(request.Reply).Reason);
+
+        Divider Create()
+        {
+            Divider? machine = null;
+            return machine = new Divider(() => machine != careless);
+        }
+    }
+
+    // Goal: whichever method of the state machine throws, the caller gets one line of bounded length, with whole characters.
+    [Theory]
+    [InlineData("")]
+    [InlineData("x")]
+    public void A_refusal_is_one_line(string shift)
+    {
+        string message = $"a\r\nb\u2028c\ed {shift}{string.Concat(Enumerable.Repeat("😀", 5_000))}{shift}\nend";
+        SimWorld world = new(1, 1, new() { StateMachine = () => new Talker(message) });
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
+        SimRequest[] requests =
+        [
+            world.Propose(0, new byte[1]), world.Request(0, new QueryRequest(new byte[1])),
+            world.Request(0, new SaveSnapshotRequest(Stale: false)),
+            world.Request(0, new RestoreSnapshotRequest(new(RestoreVerb.Begin), "Talker"u8.ToArray())),
+        ];
+        world.RunFor(Duration.Seconds(1));
+        Assert.All(requests, request => Assert.Matches(
+            "^[ -~]*a b c d x?(😀){200,275}…(😀){200,275}x? end$", Assert.IsType<ErrorReply>(request.Reply).Text));
+    }
+
     // Goal: the checker finds a malformed command in the log.
     [Fact]
     public void A_malformed_command_in_the_log_is_found()
@@ -56,6 +96,19 @@ public sealed class MalformedCommandTests
         AppliedEntry begin = new(new(1), new(1), default, default, "Divider"u8.ToArray()) { Restore = new(RestoreVerb.Begin) };
         Assert.Equal(ApplyOutcome.Applied, runner.Apply(begin).Outcome);
         Assert.Equal(ApplyOutcome.RestoreRefused, runner.Apply(begin with { Restore = new(RestoreVerb.Verify) }).Outcome);
+    }
+
+    private sealed class Talker(string message) : IStateMachine
+    {
+        public void ValidateCommand(ReadOnlyMemory<byte> command) => throw new FormatException(message);
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) { }
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => throw new FormatException(message);
+
+        public ISnapshotSource Capture() => throw new FormatException(message);
+
+        public ISnapshotSink BeginRestore() => throw new FormatException(message);
     }
 
     private sealed class Divider(Func<bool> checks) : SimpleStateMachine

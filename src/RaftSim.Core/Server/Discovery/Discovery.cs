@@ -179,7 +179,8 @@ internal sealed class Discovery
         _hasAnnounced = true;
         if (!status.Leader.IsNone && !wantsAnswer && _members.AddressOf(status.Leader) is { IsNone: false } leader)
         {
-            Announcer.Announce(leader, wantsAnswer: false);
+            // A leader does not announce itself, and commands that require a version depend on its present release.
+            Announcer.Announce(leader, wantsAnswer: _self.CodeVersion > 0);
             return;
         }
 

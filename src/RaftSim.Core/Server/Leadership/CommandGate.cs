@@ -9,12 +9,12 @@ namespace RaftSim.Server;
 //    and from then on no older server is admitted. A leader admits servers only after the entries of earlier terms are applied.
 // 3. A command is applied although its caller was told that it is refused. A session's command may arrive twice, but only this
 //    leader can accept the copy, and it gives the same verdict again.
+// 4. A leader of an older release appends a command unchecked. The server that forwards it has checked it, and sends one that
+//    requires a version only to a leader that has announced a newer release (Compatibility).
 
 /// <summary>Keeps commands out of the leader's log that the state machine of some server could not apply.</summary>
 internal sealed class CommandGate(ThisServer self, MemberDirectory members, ClusterState state)
 {
-    // The message of an exception may quote the whole command.
-    private const int ReasonLengthMax = 1_000;
     private const int RememberedMax = 256;
 
     // The latest refusals that an upgrade could reverse while a copy of the request is still on its way.
@@ -25,21 +25,29 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     public int LowestAdmitted => Math.Max(state.UsedVersion, _passed.Term == self.Raft.Term ? _passed.Version : 0);
 
     /// <summary>
-    /// Returns a request as it is forwarded: with the version that its command requires, which an older leader cannot know.
+    /// Returns why a server's own state machine refuses a request. Otherwise returns <see langword="null"/>, and adds the version
+    /// that its command requires. A server that forwards a command does this, too: an older leader may check less, or nothing.
     /// </summary>
-    public static ServerRequest WithVersion(ThisServer sender, ServerRequest request)
+    public static ErrorReply? Check(ThisServer server, ref ServerRequest request)
     {
+        // A command of a later version is refused because of that version.
+        if (request is not ProposeRequest propose || server.Machine is not { } machine
+            || propose.RequiredVersion > server.CodeVersion)
+        {
+            return null;
+        }
+
         try
         {
-            return request is ProposeRequest propose && sender.CodeVersion > 0
-                && Check(sender.Machine!, propose.Payload) is var required && required > propose.RequiredVersion
-                ? propose with { RequiredVersion = required }
-                : request;
+            machine.ValidateCommand(propose.Payload);
+            int required = machine.RequiredVersion(propose.Payload);
+            request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
+            return null;
         }
-        catch (Exception)
+        catch (Exception e)
         {
-            // The leader decides, because it may know more commands.
-            return request;
+            string version = server.CodeVersion > 0 ? $"version {server.CodeVersion} of " : "";
+            return Refusal($"{version}the state machine of {server.Options.Name} refuses the command: {e.Message}");
         }
     }
 
@@ -49,30 +57,18 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     /// </summary>
     public ErrorReply? Objection(PendingRequest pending, ref ClusterCommand command)
     {
-        if (pending.Request is ProposeRequest propose && self.Machine is { } machine)
+        ServerRequest request = pending.Request;
+        if (Check(self, ref request) is { } refusal)
         {
-            try
-            {
-                int required = propose.RequiredVersion > self.CodeVersion
-                    ? propose.RequiredVersion
-                    : Math.Max(propose.RequiredVersion, Check(machine, propose.Payload));
-                command = required > 0 ? command with { RequiredVersion = required } : command;
-            }
-            catch (Exception e)
-            {
-                string reason = e.Message.Length > ReasonLengthMax ? $"{e.Message[..ReasonLengthMax]}…" : e.Message;
-                string version = self.CodeVersion > 0 ? $"version {self.CodeVersion} of " : "";
-                return Refusal($"{version}the state machine of {self.Options.Name} refuses the command: {reason}");
-            }
+            return refusal;
+        }
+
+        if (request is ProposeRequest { RequiredVersion: > 0 } propose)
+        {
+            command = command with { RequiredVersion = propose.RequiredVersion };
         }
 
         return command.RequiredVersion > 0 ? ObjectionToVersion(pending, command.RequiredVersion) : null;
-    }
-
-    private static int Check(IStateMachine machine, ReadOnlyMemory<byte> command)
-    {
-        machine.ValidateCommand(command);
-        return machine.RequiredVersion(command);
     }
 
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };

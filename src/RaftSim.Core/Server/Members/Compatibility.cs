@@ -82,6 +82,13 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
             ? TooOld(self.Raft.Leader, announcement)
             : null;
 
+    /// <summary>
+    /// Whether a request must wait until the leader's release is known. An older one would overlook the version that a command
+    /// requires, and append the command.
+    /// </summary>
+    public bool IsWaitingForLeader(ServerRequest request) =>
+        request is ProposeRequest { RequiredVersion: > 0 } && members.FindLeader(self.Raft.Leader)?.Announcement is null;
+
     private ErrorReply TooOld(ServerId server, Announcement announcement) => new(
         ServerErrorKind.Refused,
         $"{members.Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");

@@ -31,6 +31,11 @@ internal sealed class Callers(Reporter events, ServerOutbox outbox, Departure de
     /// <summary>Answers a request that is not pending, here or through the server that forwarded it.</summary>
     public void Reply(PendingRequest pending, ServerReply reply)
     {
+        if (reply is ErrorReply { Kind: ServerErrorKind.Refused } refusal)
+        {
+            reply = refusal with { Text = RefusalText.OneLine(refusal.Text) };
+        }
+
         if (pending.RequestId is ulong requestId)
         {
             events.Reply(requestId, reply);

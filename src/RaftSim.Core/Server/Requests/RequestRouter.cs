@@ -270,18 +270,20 @@ internal sealed class RequestRouter(
         }
         else if (!raft.Leader.IsNone)
         {
-            Forward(pending, CommandGate.WithVersion(self, pending.Request), now);
+            Forward(pending, now);
         }
     }
 
-    private void Forward(PendingRequest pending, ServerRequest request, MonoTime now)
+    private void Forward(PendingRequest pending, MonoTime now)
     {
         IConsensus raft = self.Raft;
-        if (compatibility.ObjectionForLeader(request) is { } objection)
+        ServerRequest request = pending.Request;
+        if ((CommandGate.Check(self, ref request) ?? compatibility.ObjectionForLeader(request)) is { } objection)
         {
             callers.Complete(pending, objection);
         }
-        else if (!HasRefused(raft.Leader, raft.Term, pending) && !followerReads.TryBegin(pending, now))
+        else if (!HasRefused(raft.Leader, raft.Term, pending) && !compatibility.IsWaitingForLeader(request)
+            && !followerReads.TryBegin(pending, now))
         {
             ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(request)) { Term = raft.Term };
             if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
