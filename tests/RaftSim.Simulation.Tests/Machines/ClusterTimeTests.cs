@@ -1,3 +1,4 @@
+using System.Text;
 using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -52,6 +53,16 @@ public sealed class ClusterTimeTests
         Assert.Equal(last, world.Committed);
     }
 
+    // Goal: a state machine that waits from its first moment is woken, although no command ever comes.
+    [Fact]
+    public void The_empty_state_is_woken()
+    {
+        List<AlarmMachine.Alarm> rings = [];
+        SimWorld world = new(1, 3, new() { StateMachine = () => new Preset(rings.Add) });
+        Assert.True(world.RunUntil(() => rings.Count == 3, Duration.Seconds(20)));
+        Assert.InRange(Assert.Single(rings.Distinct()).Time, 7 * TimeSpan.TicksPerSecond, 8 * TimeSpan.TicksPerSecond);
+    }
+
     // Goal: a state machine that stays due fails the run.
     [Fact]
     public void A_wake_that_changes_nothing_is_found() => Assert.Equal(
@@ -80,6 +91,12 @@ public sealed class ClusterTimeTests
 
     private static AppliedEntry EntryAt(ulong index, int seconds) =>
         new(new(index), new(1), default, default, default) { ClusterTime = TimeSpan.FromSeconds(seconds) };
+
+    private sealed class Preset : AlarmMachine
+    {
+        public Preset(Action<Alarm> rang)
+            : base(rang) => Load(Encoding.UTF8.GetBytes($"0 0 {7 * TimeSpan.TicksPerSecond} 0"));
+    }
 
     private sealed class Sleeper : AlarmMachine
     {

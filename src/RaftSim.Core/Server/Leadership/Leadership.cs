@@ -36,6 +36,7 @@ internal sealed class Leadership
         _clock = new LeaderClock(self, _state, compatibility);
         Proposer = new Proposer(self, callers, _state, compatibility, _clock, gate);
         _ticks = new Ticks(self, identities, applier, _clock, Proposer);
+        _ticks.NoteEmptyState();
         RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
     }
 

@@ -15,6 +15,22 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
     /// <summary>When the next tick is due.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
+    /// <summary>
+    /// Asks the state machine when it wants to be woken, because the apply stage reports that only after a change. Must be called
+    /// before that stage has any work.
+    /// </summary>
+    public void NoteEmptyState()
+    {
+        try
+        {
+            applier.NoteWakeAt(LogIndex.Zero, self.Machine?.WakeAt);
+        }
+        catch (Exception)
+        {
+            // The apply stage asks again before the first command, and reports the failure.
+        }
+    }
+
     /// <summary>Proposes a tick if one is due, on a leader that is ready. Returns whether it did.</summary>
     public bool ProposeIfDue(MonoTime now)
     {
