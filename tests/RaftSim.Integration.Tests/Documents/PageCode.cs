@@ -101,6 +101,15 @@ internal sealed class PageCode
         context.Unload();
     }
 
+    /// <summary>Loads a type that the page declares.</summary>
+    public Type Load(string type)
+    {
+        using MemoryStream assembly = new();
+        Assert.True(Compile(_blocks.FindIndex(block => block.Members.Any(member => member.Type == type))).Emit(assembly).Success);
+        assembly.Position = 0;
+        return new AssemblyLoadContext(_page).LoadFromStream(assembly).GetType(type, throwOnError: true)!;
+    }
+
     private static bool IsNeverOffered(AttributeData attribute) =>
         attribute is { AttributeClass.Name: nameof(EditorBrowsableAttribute), ConstructorArguments: [{ Value: int state }] }
         && state == (int)EditorBrowsableState.Never;
