@@ -16,7 +16,6 @@ internal static class ProtocolMap
     {
         ProposeRequest or Server.QueryRequest or Server.OpenSessionRequest or Server.KeepSessionRequest
             or Server.CloseSessionRequest => request.SizeProblem(),
-        WaitRequest => "WatchAsync and WaitForIndexAsync do not work over gRPC: call them in the process of a server",
         _ => $"{request.GetType().Name} cannot be sent over gRPC: use the operator HTTP API",
     };
 

@@ -8,8 +8,8 @@ using RaftSim.Server;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// A server in another process, with the state machine that it serves over gRPC. Commands, queries and client sessions
-/// work as with a server in this process; other requests are refused. Requests that are made at the same time travel
+/// A server in another process, with the state machine that it serves over gRPC. Commands, queries, watches and client
+/// sessions work as with a server in this process; other requests are refused. Requests that are made at the same time travel
 /// together. After a lost connection, the next request opens a new one. Thread-safe.
 /// </summary>
 public sealed class RemoteServer : IOperator, IAsyncDisposable
@@ -20,8 +20,8 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     private readonly GrpcChannel _channel;
     private readonly bool _ownsChannel;
     private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private PipelineClient? _pipeline;
-    private bool _isDisposed;
 
     /// <summary>Prepares a connection. Nothing is sent before the first request.</summary>
     /// <param name="address">The address of the server's gRPC port, such as <c>http://10.0.0.1:4650</c>.</param>
@@ -45,7 +45,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     /// Uses a channel with settings of the program's own. The caller disposes it. Set
     /// <see cref="SocketsHttpHandler.KeepAlivePingDelay"/> in its handler: without it, calls wait for minutes when the server's
     /// machine is lost. Set <see cref="GrpcChannelOptions.MaxReceiveMessageSize"/> to 32 MiB: a larger answer than that ends the
-    /// connection for all callers.
+    /// connection for all callers. For many watches, set <see cref="SocketsHttpHandler.EnableMultipleHttp2Connections"/>.
     /// </summary>
     /// <param name="channel">The channel to the server.</param>
     public RemoteServer(GrpcChannel channel)
@@ -73,6 +73,11 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         cancellationToken.ThrowIfCancellationRequested();
+        if (request is WaitRequest wait)
+        {
+            return await WaitAsync(wait, cancellationToken).ConfigureAwait(false);
+        }
+
         if (ProtocolMap.Problem(request) is { } problem)
         {
             return new ErrorReply(ServerErrorKind.Refused, problem);
@@ -87,7 +92,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         PipelineClient? last;
         lock (_gate)
         {
-            _isDisposed = true;
+            _closed.TrySetResult();
             last = _pipeline;
         }
 
@@ -116,6 +121,9 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             KeepAlivePingTimeout = _pingInterval,
             ConnectTimeout = _pingInterval,
             SslOptions = tls,
+
+            // Each watch takes one of the streams that the server allows in a connection.
+            EnableMultipleHttp2Connections = true,
         };
 
         // With the handler itself, the channel would refuse calls for up to two minutes after the server is back.
@@ -126,15 +134,56 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         });
     }
 
+    // Each wait is a call of its own. In the pipeline, it would take the place of a command, even after it was cancelled.
+    private async Task<ServerReply> WaitAsync(WaitRequest request, CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(_closed.Task.IsCompleted, this);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<ServerReply> reply = CallAsync(request, new CallOptions(Headers(), cancellationToken: ending.Token));
+        if (await Task.WhenAny(reply, _closed.Task).ConfigureAwait(false) != reply)
+        {
+            await ending.CancelAsync().ConfigureAwait(false);
+        }
+
+        ServerReply result = await reply.ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return result;
+    }
+
+    private async Task<ServerReply> CallAsync(WaitRequest request, CallOptions options)
+    {
+        try
+        {
+            Watches.WatchesClient client = new(_channel);
+            return request switch
+            {
+                Server.WatchRequest watch => WaitMap.FromMessage(
+                    await client.WatchAsync(new() { After = watch.After.Value }, options).ConfigureAwait(false)),
+                Server.WaitForIndexRequest wait => WaitMap.FromMessage(
+                    await client.WaitForIndexAsync(new() { Index = wait.Index.Value }, options).ConfigureAwait(false)),
+                _ => throw new NotSupportedException($"{request.GetType().Name} has no call"),
+            };
+        }
+        catch (RpcException e)
+        {
+            return WaitMap.FromFailure(e.Status, Name);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        {
+            return WaitMap.Unreachable(Name, "the connection was closed");
+        }
+    }
+
+    private Metadata Headers() => Token is { Length: > 0 } token ? new() { { "x-nomad-token", token } } : [];
+
     private PipelineClient Current()
     {
         lock (_gate)
         {
-            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            ObjectDisposedException.ThrowIf(_closed.Task.IsCompleted, this);
             if (_pipeline is null or { HasEnded: true })
             {
-                Metadata headers = Token is { Length: > 0 } token ? new() { { "x-nomad-token", token } } : [];
-                _pipeline = new PipelineClient(new StateMachine.StateMachineClient(_channel).Pipeline(headers), Name);
+                _pipeline = new PipelineClient(new StateMachine.StateMachineClient(_channel).Pipeline(Headers()), Name);
             }
 
             return _pipeline;

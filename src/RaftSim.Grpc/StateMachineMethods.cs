@@ -8,12 +8,13 @@ using RaftSim.Http.Access;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// Declares the calls of <c>state_machine.proto</c>, each with the right that it needs. The generated declarations would keep
-/// unknown fields and parse a batch at once, which can take forty times the size of a message.
+/// Declares the calls of <c>state_machine.proto</c> and <c>watches.proto</c>, each with the right that it needs. The generated
+/// declarations would keep unknown fields and parse a batch at once, which can take forty times the size of a message.
 /// </summary>
 internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineService>
 {
     private const string Service = "raftsim.v1.StateMachine";
+    private const string Watches = "raftsim.v1.Watches";
     private const AccessRights Read = AccessRights.OperatorRead;
     private const AccessRights Write = AccessRights.OperatorWrite;
 
@@ -26,6 +27,9 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
         Add("KeepSession", Write, KeepSessionRequest.Parser, static (service, request, call) => service.KeepAsync(request, call));
         Add("CloseSession", Write, CloseSessionRequest.Parser,
             static (service, request, call) => service.CloseAsync(request, call));
+        Add("Watch", Read, WatchRequest.Parser, static (service, request, call) => service.WatchAsync(request, call), Watches);
+        Add("WaitForIndex", Read, WaitForIndexRequest.Parser,
+            static (service, request, call) => service.WaitForIndexAsync(request, call), Watches);
 
         // Each request in a pipeline needs its own right as well.
         context.AddDuplexStreamingMethod(
@@ -38,13 +42,14 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
             string name,
             AccessRights needed,
             MessageParser<TRequest> parser,
-            UnaryServerMethod<StateMachineService, TRequest, TReply> answer)
+            UnaryServerMethod<StateMachineService, TRequest, TReply> answer,
+            string serviceName = Service)
             where TRequest : class, IMessage<TRequest>
             where TReply : class, IMessage
         {
             MessageParser<TRequest> lean = parser.WithDiscardUnknownFields(true);
             context.AddUnaryMethod(
-                new Method<TRequest, TReply>(MethodType.Unary, Service, name, Reading(lean.ParseFrom), Writing<TReply>()),
+                new Method<TRequest, TReply>(MethodType.Unary, serviceName, name, Reading(lean.ParseFrom), Writing<TReply>()),
                 [needed],
                 answer);
         }

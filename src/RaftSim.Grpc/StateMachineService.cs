@@ -10,7 +10,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Answers the calls of <c>state_machine.proto</c> that <see cref="CallGuard"/> has admitted.</summary>
+/// <summary>Answers the calls that <see cref="CallGuard"/> has admitted.</summary>
 /// <param name="server">The server to query.</param>
 /// <param name="guard">Determines the rights of a call's sender.</param>
 /// <param name="memory">Limits the memory of all calls.</param>
@@ -22,6 +22,15 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
 
     public Task<Protocol.QueryReply> QueryAsync(Protocol.QueryRequest request, ServerCallContext context) =>
         AskAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
+
+    public Task<Protocol.WatchReply> WatchAsync(Protocol.WatchRequest request, ServerCallContext context) =>
+        WaitAsync(new Server.WatchRequest(new(request.After)), WaitMap.ToMessage, context);
+
+    public Task<WaitForIndexReply> WaitForIndexAsync(Protocol.WaitForIndexRequest request, ServerCallContext context) =>
+        WaitAsync(
+            new Server.WaitForIndexRequest(new(request.Index)),
+            static reply => new WaitForIndexReply { Applied = reply.Through.Value },
+            context);
 
     public Task<OpenSessionReply> OpenAsync(Protocol.OpenSessionRequest request, ServerCallContext context) =>
         AskAsync(ProtocolMap.FromMessage(request), static (SessionReply reply) => ProtocolMap.ToMessage(reply), context);
@@ -98,8 +107,25 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         }
     }
 
+    // A caller that only waits must not keep the web server from stopping either.
+    private async Task<TMessage> WaitAsync<TMessage>(
+        WaitRequest request, Func<Server.WatchReply, TMessage> toMessage, ServerCallContext context)
+        where TMessage : IMessage
+    {
+        using CancellationTokenSource ending =
+            CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, host.ApplicationStopping);
+        try
+        {
+            return await AskAsync(request, toMessage, context, ending.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (host.ApplicationStopping.IsCancellationRequested)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, "the server is shutting down"));
+        }
+    }
+
     private async Task<TMessage> AskAsync<TReply, TMessage>(
-        ServerRequest request, Func<TReply, TMessage> toMessage, ServerCallContext context)
+        ServerRequest request, Func<TReply, TMessage> toMessage, ServerCallContext context, CancellationToken? ending = null)
         where TReply : ServerReply
         where TMessage : IMessage
     {
@@ -110,7 +136,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
             Server.QueryRequest query => query.Query.Length,
             _ => 0,
         });
-        TMessage message = await server.RequestAsync(request, context.CancellationToken).ConfigureAwait(false) switch
+        TMessage message = await server.RequestAsync(request, ending ?? context.CancellationToken).ConfigureAwait(false) switch
         {
             TReply reply => toMessage(reply),
             ErrorReply error => throw ProtocolMap.ToException(error),

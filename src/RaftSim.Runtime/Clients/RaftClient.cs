@@ -75,7 +75,7 @@ public sealed class RaftClient(IOperator server)
     /// </summary>
     /// <param name="index">The index of a command, a query or an event, from any server.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">The server does not run, is busy, or is in another process.</exception>
+    /// <exception cref="RaftRequestException">The server does not run, cannot be reached, or is busy.</exception>
     public async Task WaitForIndexAsync(LogIndex index, CancellationToken cancellationToken = default)
     {
         WatchReply reply;
@@ -94,7 +94,7 @@ public sealed class RaftClient(IOperator server)
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="RaftRequestException">
     /// With <see cref="RaftRequestError.EventsLost"/>, the reader must read the state again. Otherwise the server does not run,
-    /// is busy, or is in another process.
+    /// cannot be reached, or is busy.
     /// </exception>
     public async IAsyncEnumerable<EventBatch> WatchAsync(
         LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken = default)

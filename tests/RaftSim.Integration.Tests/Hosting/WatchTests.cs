@@ -96,23 +96,6 @@ public sealed class WatchTests
         }
     }
 
-    // Goal: through gRPC, a write has its index, and a watch or a wait is refused by its name.
-    [Fact]
-    public async Task A_remote_server_refuses_to_wait()
-    {
-        await using LocalCluster cluster = await StartAsync(Engines.Builtin, 1);
-        LogIndex last = await WriteAsync(cluster);
-        await using Grpc.GrpcPort port = await Grpc.GrpcPort.StartAsync(cluster.Servers[0]);
-        RaftClient raft = new(port.Remote);
-        Assert.True((await raft.ApplyWithIndexAsync(NewsMachine.Tell())).Index > last);
-        foreach (Task refused in new[] { raft.WaitForIndexAsync(last), ReadAsync(raft, last, 1) })
-        {
-            RaftRequestException error = await Assert.ThrowsAsync<RaftRequestException>(() => refused);
-            Assert.Equal(RaftRequestError.Refused, error.Error);
-            Assert.StartsWith("WatchAsync and WaitForIndexAsync", error.Message, StringComparison.Ordinal);
-        }
-    }
-
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
         raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
 

@@ -1,0 +1,148 @@
+using System.Threading.Channels;
+using Grpc.Net.Client;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftSim.Conformance;
+using RaftSim.Grpc;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Grpc;
+
+/// <summary>Tests watches and waiting for an index from another process.</summary>
+public sealed class RemoteWatchTests
+{
+    private const string Reader = "a-reader-with-more-than-16-characters";
+
+    // Goal: a remote reader gets earlier and later events, waits for an index, and learns when it has lost events.
+    [Fact]
+    public async Task A_remote_reader_gets_what_a_local_one_gets()
+    {
+        await using ServerHost host = Quick.Alone(new NewsMachine());
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using GrpcPort port = await GrpcPort.StartAsync(host);
+        RaftClient raft = new(port.Remote);
+        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+        LogIndex first = (await session.ApplyWithIndexAsync(NewsMachine.Tell(events: 2))).Index;
+        Task<string[]> events = ReadAsync(raft, first.Previous, 2);
+        Task later = raft.WaitForIndexAsync(first + 1_000);
+        await raft.WaitForIndexAsync(first).WaitAsync(Quick.SafetyNet);
+
+        LogIndex second = (await session.ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+        Assert.Equal([$"{first}: 0 1", $"{second}: 0"], await events);
+        await session.ApplyAsync(NewsMachine.Tell(events: 65_537));
+        Assert.Equal(RaftRequestError.EventsLost, (await FailureOfAsync(ReadAsync(raft, second, 1))).Error);
+
+        Assert.False(later.IsCompleted);
+        await Task.WhenAll(Enumerable.Range(0, 1_000).Select(_ => raft.ApplyAsync(NewsMachine.Tell(events: 0))));
+        await later.WaitAsync(Quick.SafetyNet);
+    }
+
+    // Goal: both calls need operator:read.
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(Reader, true)]
+    public async Task Waiting_needs_the_right_to_read(string token, bool mayRead)
+    {
+        await using ServerHost host = Quick.Alone(new NewsMachine());
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+        await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
+        {
+            options.Access.Enabled = true;
+            options.Access.Policies.Add("read", "operator { policy = \"read\" }");
+            options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
+        });
+        await using RemoteServer remote = new(port.Url) { Token = token };
+        RaftClient raft = new(remote);
+        foreach (Task call in (Task[])[ReadAsync(raft, index.Previous, 1), raft.WaitForIndexAsync(index)])
+        {
+            Exception? failure = await Record.ExceptionAsync(() => call.WaitAsync(Quick.SafetyNet));
+            Assert.Equal(mayRead ? null : "Permission denied", failure?.Message);
+        }
+    }
+
+    // Goal: more readers than one connection carries all reach the server, and delay no write. Their token ends them.
+    [Fact]
+    public async Task Many_readers_delay_no_write()
+    {
+        Patient server = new();
+        await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
+            builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100));
+        await app.StartAsync();
+        await using RemoteServer remote = new(app.Urls.Single());
+        using CancellationTokenSource stop = new();
+        RaftClient raft = new(remote);
+        List<Task> readers = [];
+        for (int i = 0; i < 101; i++)
+        {
+            readers.Add(raft.WaitForIndexAsync(new(9), stop.Token));
+            await server.NextAsync();
+        }
+
+        await raft.ApplyAsync(new byte[1]).WaitAsync(Quick.SafetyNet);
+        await stop.CancelAsync();
+        foreach (Task reader in readers)
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.WaitAsync(Quick.SafetyNet));
+        }
+    }
+
+    // Goal: a reader neither keeps a web server from stopping nor outlives its client, and may continue elsewhere.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_reader_ends_with_its_port_or_its_client(bool portStops)
+    {
+        Patient server = new();
+        await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
+            builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
+        await app.StartAsync();
+        using GrpcChannel channel = GrpcChannel.ForAddress(app.Urls.Single());
+        await using RemoteServer remote = new(channel);
+        Task reader = ReadAsync(new(remote), new(1), 1);
+        await server.NextAsync();
+        await (portStops ? app.StopAsync() : remote.DisposeAsync().AsTask()).WaitAsync(Quick.SafetyNet);
+        Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(reader)).Error);
+    }
+
+    // Goal: a server without these calls is named, and the reader is not told to try again.
+    [Fact]
+    public async Task An_older_server_is_named()
+    {
+        await using WebApplication app = BareWebHost.CreateBuilder("127.0.0.1:0", HttpProtocols.Http2).Build();
+        await app.StartAsync();
+        await using RemoteServer remote = new(app.Urls.Single());
+        RaftRequestException failure = await FailureOfAsync(ReadAsync(new(remote), new(1), 1));
+        Assert.Equal(RaftRequestError.Refused, failure.Error);
+        Assert.Equal($"{remote.Name} runs a version that cannot watch or wait over gRPC: upgrade it first", failure.Message);
+    }
+
+    private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
+        raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+
+    private static Task<RaftRequestException> FailureOfAsync(Task reader) =>
+        Assert.ThrowsAsync<RaftRequestException>(() => reader);
+
+    // Answers commands, and lets readers wait forever.
+    private sealed class Patient : IOperator
+    {
+        private readonly Channel<ServerRequest> _waiting = Channel.CreateUnbounded<ServerRequest>();
+
+        public string Name => "patient";
+
+        public string Region => "global";
+
+        public Task NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+
+        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
+            request is not ProposeRequest && _waiting.Writer.TryWrite(request)
+                ? new TaskCompletionSource<ServerReply>().Task.WaitAsync(cancellationToken)
+                : Task.FromResult<ServerReply>(new CommandReply(new(1), default));
+    }
+}
