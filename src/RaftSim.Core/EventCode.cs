@@ -92,6 +92,9 @@ public enum EventAction : byte
 
     /// <summary>Replacing the replicated state with a saved one.</summary>
     RestoreState,
+
+    /// <summary>Comparing the checksums of this server's state with those of the others.</summary>
+    CompareState,
 }
 
 /// <summary>How far an action has progressed.</summary>
@@ -272,6 +275,9 @@ public enum ReasonCode : byte
 
     /// <summary>The command is in the log, but the servers have agreed never to apply it.</summary>
     CommandSkipped,
+
+    /// <summary>The state of the server is not that of a majority of the voters.</summary>
+    StateDiffers,
 }
 
 /// <summary>

@@ -45,8 +45,8 @@ public sealed partial class AutopilotDriver
             else if (!server.Health.Healthy && _saidUnhealthy.Add(id))
             {
                 string reason = AutopilotEngine.ExplainHealth(inputs, server);
-                Add(AutopilotEventKind.Health, id, $"{name} is unhealthy: {reason}",
-                    EventAction.JudgeHealth, EventPhase.Failed, ReasonCode.Unhealthy);
+                Add(AutopilotEventKind.Health, id, $"{name} is unhealthy: {reason}", EventAction.JudgeHealth, EventPhase.Failed,
+                    server.Stats.Divergence.IsFound ? ReasonCode.StateDiffers : ReasonCode.Unhealthy);
             }
         }
 

@@ -86,7 +86,7 @@ public sealed partial class AutopilotDriver
         ServerId local = view.IsLeader ? view.Leader : default;
         if (!local.IsNone)
         {
-            _fetched[local] = new(Duration.Zero, view.LastTerm, view.LastIndex);
+            _fetched[local] = new(Duration.Zero, view.LastTerm, view.LastIndex) { Divergence = view.Divergence };
         }
 
         ById<RaftServer> configured = new(view.RaftServers, static server => server.Id);

@@ -24,6 +24,11 @@ public static partial class AutopilotEngine
             return HealthVerdict.NotAlive;
         }
 
+        if (stats.Divergence.IsFound)
+        {
+            return HealthVerdict.StateDiffers;
+        }
+
         if (leaderTerm == Term.Zero || leaderIndex == LogIndex.Zero)
         {
             return HealthVerdict.NoReference;
@@ -76,6 +81,7 @@ public static partial class AutopilotEngine
         {
             HealthVerdict.Healthy => "alive, in contact and up to date",
             HealthVerdict.NotAlive => $"it is marked as {StatusText(server.Server.NodeStatus)}",
+            HealthVerdict.StateDiffers => stats.Divergence.Text,
             HealthVerdict.NoReference => "the leader's last log index is unknown",
             HealthVerdict.NoReport => "it has not reported yet",
             HealthVerdict.NeverContacted => "never contacted by the leader",

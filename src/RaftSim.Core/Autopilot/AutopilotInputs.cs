@@ -36,6 +36,9 @@ public sealed record AutopilotInputs
     /// <summary>The last term of the local log.</summary>
     public required Term LastTerm { get; init; }
 
+    /// <summary>Whether the state of the local server was found to differ.</summary>
+    internal Divergence Divergence { get; init; }
+
     /// <summary>The stats fetched in this round, ordered by server id.</summary>
     public IReadOnlyList<KeyValuePair<ServerId, ServerStats>> FetchedStats { get; init; } = [];
 

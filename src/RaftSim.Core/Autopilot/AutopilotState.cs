@@ -115,7 +115,11 @@ public sealed record AutopilotServer
 /// <param name="LastTerm">The term of its last log entry.</param>
 /// <param name="LastIndex">The index of its last log entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ServerStats(Duration LastContact, Term LastTerm, LogIndex LastIndex);
+public readonly record struct ServerStats(Duration LastContact, Term LastTerm, LogIndex LastIndex)
+{
+    /// <summary>Whether its state was found to differ. The server keeps the finding, so that it outlasts the leader.</summary>
+    internal Divergence Divergence { get; init; }
+}
 
 /// <summary>A server's health.</summary>
 /// <param name="Healthy">Whether it is healthy now.</param>

@@ -27,4 +27,7 @@ public enum HealthVerdict : byte
 
     /// <summary>Its log trails the leader's by more entries than allowed.</summary>
     TooFarBehind,
+
+    /// <summary>Its state is not that of a majority of the voters. This rule comes right after <see cref="NotAlive"/>.</summary>
+    StateDiffers,
 }

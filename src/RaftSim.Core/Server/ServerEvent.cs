@@ -24,7 +24,7 @@ public enum ServerEventKind : byte
     /// <summary>The autopilot configuration was applied.</summary>
     AutopilotConfigChanged,
 
-    /// <summary>On the leader: a server became healthy or unhealthy, or the cluster did.</summary>
+    /// <summary>On the leader: the health of a server or the cluster changed. On any server: its own state differs.</summary>
     HealthChanged,
 
     /// <summary>On the leader: autopilot did something, or explains why it did not.</summary>

@@ -92,7 +92,7 @@ public sealed class ServerNode
         Callers callers = new(_events, _outbox, departure);
         _shutdown = new Shutdown(_self, _events, callers, departure);
         _log = new DurableLog(_self, _events, _shutdown, identities, disk);
-        _reports = new StatusReports(_self, _members, _outbox, _log);
+        _reports = new StatusReports(_self, _members, _outbox, _log, new OwnChecksums(_self, _events, apply));
         Compatibility compatibility = new(_self, _members, callers);
 
         LostWrites lostWrites = new(_self, callers.Pending);
@@ -220,6 +220,9 @@ public sealed class ServerNode
     {
         _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
     }
+
+    /// <summary>Whether this server's state was found to differ from that of the others.</summary>
+    internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
 
     /// <summary>Lets the simulator start from a described state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;

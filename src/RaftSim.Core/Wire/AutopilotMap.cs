@@ -43,22 +43,32 @@ internal static class AutopilotMap
             EnableCustomUpgrades = config.EnableCustomUpgrades,
         };
 
-    public static Proto.StatsRequest To(StatsRequest request) =>
-        new() { Round = request.Round, Roster = request.Roster is { } part ? RosterMap.To(part) : null };
+    public static Proto.StatsRequest To(StatsRequest request) => new()
+    {
+        Round = request.Round,
+        Roster = request.Roster is { } part ? RosterMap.To(part) : null,
+        Judged = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
+        Divergence = ChecksumMap.To(request.Verdict?.Divergence ?? default),
+    };
 
-    public static StatsRequest From(Proto.StatsRequest request) =>
-        new(request.Round) { Roster = request.Roster is { } part ? RosterMap.From(part) : null };
+    public static StatsRequest From(Proto.StatsRequest request) => new(request.Round)
+    {
+        Roster = request.Roster is { } part ? RosterMap.From(part) : null,
+        Verdict = request.Judged is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
+    };
 
     public static Proto.StatsReply To(StatsReply reply) => new()
     {
         Round = reply.Round,
         Stats = To(reply.Stats),
+        Checksums = { reply.Checksums.Select(ChecksumMap.To) },
         IsDiskFull = reply.IsDiskFull,
         RosterVersion = reply.RosterVersion,
     };
 
     public static StatsReply From(Proto.StatsReply reply) => new(reply.Round, From(reply.Stats))
     {
+        Checksums = [.. reply.Checksums.Take(ChecksumReport.SamplesMax).Select(ChecksumMap.From)],
         IsDiskFull = reply.IsDiskFull,
         RosterVersion = reply.RosterVersion,
     };
@@ -114,11 +124,15 @@ internal static class AutopilotMap
         LastContact = stats.LastContact.Nanos,
         LastTerm = stats.LastTerm.Value,
         LastIndex = stats.LastIndex.Value,
+        Divergence = ChecksumMap.To(stats.Divergence),
     };
 
     private static ServerStats From(Proto.ServerStats? stats) => stats is null
         ? throw new WireFormatException("the stats of a server are missing")
-        : new(new(stats.LastContact), new(stats.LastTerm), new(stats.LastIndex));
+        : new(new(stats.LastContact), new(stats.LastTerm), new(stats.LastIndex))
+        {
+            Divergence = ChecksumMap.From(stats.Divergence),
+        };
 
     private static Proto.AutopilotServerState To(AutopilotServerState server) => new()
     {

@@ -98,6 +98,7 @@ internal static class SnapshotMap
             Records = { manifest.Records.Select(RecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
             Clock = (ulong)manifest.Clock.Nanos,
+            Checksum = manifest.Checksum is { } checksum ? ChecksumMap.To(checksum) : null,
             IndexShift = manifest.IndexShift,
         };
         return result.ToByteArray();
@@ -127,6 +128,7 @@ internal static class SnapshotMap
                 Records = [.. manifest.Records.Select(RecordMap.From)],
                 RecordsIndex = new(manifest.RecordsIndex),
                 Clock = ClusterState.ClockOf(manifest.Clock),
+                Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
                 Skips = SkipMap.All(manifest.Skips),
                 IndexShift = manifest.IndexShift,

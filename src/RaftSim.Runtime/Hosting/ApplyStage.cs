@@ -20,6 +20,7 @@ internal sealed class ApplyStage : IApplyStage
     private readonly Lock _reading = new();
     private readonly Thread _thread;
     private volatile bool _isStopping;
+    private volatile ChecksumReport _checksums = ChecksumReport.Empty;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="name">The server's name.</param>
@@ -107,6 +108,17 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
+    /// <inheritdoc/>
+    ChecksumReport IApplyStage.PollChecksums(ChecksumPoll poll)
+    {
+        if (!_isStopping)
+        {
+            _queue.TryAdd(new Job { Poll = poll });
+        }
+
+        return _checksums;
+    }
+
     /// <summary>
     /// Stops after the command in progress. Must be called only when nothing is submitted any longer.
     /// </summary>
@@ -154,6 +166,10 @@ internal sealed class ApplyStage : IApplyStage
             if (job.Question is { } number)
             {
                 Answer(number, job.Query);
+            }
+            else if (job.Poll is { } poll)
+            {
+                _checksums = _runner.PollChecksums(poll);
             }
             else if (job.Snapshot.Number > 0)
             {
@@ -248,11 +264,12 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    // Commands to apply, or a query if there is a question number, or a snapshot step if the step has a number.
+    // Commands to apply, or a query if there is a question number, or a snapshot step if the step has a number, or a poll.
     private readonly record struct Job(
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,
         ulong? Question,
         ReadOnlyMemory<byte> Query,
-        SnapshotOp Snapshot);
+        SnapshotOp Snapshot,
+        ChecksumPoll? Poll = null);
 }

@@ -39,6 +39,13 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
             ["term"] = status.Term.Value,
             ["applied"] = status.Applied.Value,
         };
+        if (problem is null && status.Divergence is { IsFound: true } divergence)
+        {
+            // In a tie every server is reported, and a load balancer must not drop them all.
+            HealthStatus health = divergence.IsTie ? HealthStatus.Degraded : context.Registration.FailureStatus;
+            return new(health, $"{server.Name} has diverged: {divergence.Text}", data: data);
+        }
+
         return new(problem is null ? HealthStatus.Healthy : context.Registration.FailureStatus, problem, data: data);
     }
 }
@@ -53,7 +60,8 @@ public static class RaftHealthCheckExtensions
     /// Adds a check for readiness of the server that <see cref="RaftServerExtensions"/> has added. It is healthy while
     /// a leader with a majority answers this server, and this server has applied everything that was committed when the
     /// check began. So a load balancer leaves out a server that is cut off, and a rolling update waits until a restarted
-    /// server has caught up. Do not use it for liveness: a restart does not bring back a lost majority.
+    /// server has caught up. It also fails if the server's state differs from that of the majority. Do not use it for liveness:
+    /// a restart does not bring back a lost majority.
     /// </summary>
     /// <param name="builder">The program's health checks.</param>
     /// <param name="name">The name of the check.</param>

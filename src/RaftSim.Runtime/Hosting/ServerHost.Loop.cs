@@ -168,7 +168,7 @@ public sealed partial class ServerHost
         ServerStatus last = _status;
         if (last.Role != now.Role || last.Term != now.Term || last.Leader != now.Leader || last.Commit != now.Commit
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
-            || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot
+            || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted)
         {
             Volatile.Write(ref _status, new ServerStatus
@@ -186,6 +186,7 @@ public sealed partial class ServerHost
                 Commit = now.Commit,
                 Applied = now.Applied,
                 RecordsIndex = _node.State.RecordsIndex,
+                Divergence = _node.Divergence,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
             });

@@ -48,7 +48,7 @@ internal static partial class ServerLog
 
     public static void Raised(ILogger logger, string server, in ServerEvent raised) => Raised(
         logger,
-        raised.Kind == ServerEventKind.Refused || raised.Code.Reason == ReasonCode.EverySettingZero
+        raised.Kind == ServerEventKind.Refused || raised.Code.Reason is ReasonCode.EverySettingZero or ReasonCode.StateDiffers
             ? LogLevel.Warning
             : LogLevel.Information,
         server,

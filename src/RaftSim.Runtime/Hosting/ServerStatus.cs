@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Runtime;
@@ -49,6 +50,9 @@ public sealed record ServerStatus
 
     /// <summary>The index at which the records of the cluster last changed; 0 without records.</summary>
     internal LogIndex RecordsIndex { get; init; }
+
+    /// <summary>Whether its state was found to differ from that of the others.</summary>
+    internal Divergence Divergence { get; init; }
 
     /// <summary>The index of the latest configuration in its log; 0 for none.</summary>
     public LogIndex ConfigurationIndex { get; init; }

@@ -55,6 +55,9 @@ public sealed partial class LocalServer : IOperator
 
     internal RaftServerOptions Options { get; }
 
+    /// <summary>The latest incarnation, if there is one.</summary>
+    internal ServerHost? Host => _host;
+
     /// <summary>Why the latest incarnation that has started could not go on, if it has failed.</summary>
     internal ServerFailedException? Failure => _started?.Completion.Exception?.InnerException as ServerFailedException;
 

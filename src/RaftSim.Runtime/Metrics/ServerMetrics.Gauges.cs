@@ -52,6 +52,8 @@ public sealed partial class ServerMetrics
             status => status.Configuration.Servers.Length);
         OfStatus("raftsim.voters", "{server}", "Voters in the configuration.",
             status => status.Configuration.VoterCount);
+        OfStatus("raftsim.diverged", "{state}", "1 if the state is not that of a majority of the voters, otherwise 0.",
+            status => Convert.ToInt64(status.Divergence.IsFound));
     }
 
     private void ObserveQueues()
@@ -87,6 +89,8 @@ public sealed partial class ServerMetrics
     [
         Observe("raftsim.autopilot.healthy", "{state}", "1 if autopilot considers every server healthy, otherwise 0.",
             () => Volatile.Read(ref _leading)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
+        Observe("raftsim.autopilot.diverged", "{server}", "Servers whose state is not that of a majority of the voters.",
+            () => Volatile.Read(ref _leading)?.Autopilot?.Servers.Count(static server => server.Stats.Divergence.IsFound)),
         Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that can fail without loss of quorum.",
             () => Volatile.Read(ref _leading)?.Autopilot?.FailureTolerance),
     ];

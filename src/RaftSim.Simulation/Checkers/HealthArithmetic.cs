@@ -46,6 +46,7 @@ internal static class HealthArithmetic
         return leader.LastIndex > LogIndex.Zero
             && leader.LastTerm > Term.Zero
             && one.Server.NodeStatus == NodeStatus.Alive
+            && stats.Divergence.At == LogIndex.Zero
             && stats.LastContact >= Duration.Zero
             && stats.LastContact <= config.LastContactThreshold
             && stats.LastTerm == leader.LastTerm

@@ -240,7 +240,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
         foreach (AutopilotServerState one in state.Servers)
         {
-            ServerStats stats = one.Stats;
+            ServerStats stats = one.Stats with { Divergence = default };
             bool isTrue = one.Server.Id == status.Self
                 ? stats.LastContact == Duration.Zero && stats.LastIndex <= log.LastIndex
                     && log.TermAt(stats.LastIndex) == stats.LastTerm

@@ -26,6 +26,9 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
     private readonly ArrayBufferWriter<byte> _result = new();
     private int _restored;
 
+    /// <inheritdoc cref="StateMachineSafety.AnswersMayDiffer"/>
+    internal bool AnswersMayDiffer { get; set; }
+
     /// <inheritdoc/>
     public string Name => "linearizability";
 
@@ -135,7 +138,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         {
             case CommandReply reply:
                 if (!_places.TryFind(reply.Index, out Place place)
-                    || place.Key != key || place.Result != TraceHash.Of(reply.Result.Span, 0))
+                    || place.Key != key || (place.Result != TraceHash.Of(reply.Result.Span, 0) && !AnswersMayDiffer))
                 {
                     throw new ViolationException(Name, $"server {observation.Server} answered that a command was applied at "
                         + $"index {reply.Index}, but that is not what was applied there");

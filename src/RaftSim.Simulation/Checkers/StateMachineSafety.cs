@@ -19,6 +19,9 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
+    /// <summary>Whether a state was made to differ on purpose, so that answers are not compared.</summary>
+    internal bool AnswersMayDiffer { get; set; }
+
     /// <inheritdoc/>
     public void Stopped(int server) => _servers[server] = default;
 
@@ -82,7 +85,7 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
         {
             _applied.Put(checked((int)index.Value - 1), record);
         }
-        else if ((known.Sequence, known.Payload, known.Result) == (sequence, command, result))
+        else if ((known.Sequence, known.Payload) == (sequence, command) && (known.Result == result || AnswersMayDiffer))
         {
             HasJudged = true;
         }

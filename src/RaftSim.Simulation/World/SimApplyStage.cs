@@ -14,6 +14,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     private ulong _count;
     private readonly StateMachineRunner _runner = RunnerOf(machine);
     private int _batch;
+    private ChecksumReport _checksums = ChecksumReport.Empty;
 
     public IStateMachine Machine { get; } = machine;
 
@@ -56,6 +57,14 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
 
     public void Query(ulong number, ReadOnlyMemory<byte> query) =>
         Enqueue(new Job(default, LogIndex.Zero, number, query, null));
+
+    // The poll takes no time here, but its result comes one call late, as on a real server.
+    ChecksumReport IApplyStage.PollChecksums(ChecksumPoll poll)
+    {
+        ChecksumReport latest = _checksums;
+        _checksums = _runner.PollChecksums(poll);
+        return latest;
+    }
 
     // Reading, too, waits for its turn here: that later commands never show in it is the state machine's promise to keep.
     public void Submit(in SnapshotOp op) => Enqueue(new Job(default, LogIndex.Zero, null, default, new(op)));
@@ -160,6 +169,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
         if (_runner.CarryOut(op) is not { } result)
         {
             return;
+        }
+
+        if (op.Kind == SnapshotOpKind.Capture)
+        {
+            world.Checksums?.Captured(server.Number, op.Through);
         }
 
         if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)

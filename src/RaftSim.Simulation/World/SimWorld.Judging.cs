@@ -17,6 +17,9 @@ public sealed partial class SimWorld
     /// <summary>Knows what state machines have published; <see langword="null"/> in a world without checkers.</summary>
     internal Watches? Watches { get; private set; }
 
+    /// <summary>Knows which states were made to differ; <see langword="null"/> in a world without checkers.</summary>
+    internal Checksums? Checksums { get; private set; }
+
     internal void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
     {
         AppliedObservation observation = new(server.Number, server.Incarnation, entry, result);
@@ -173,7 +176,7 @@ public sealed partial class SimWorld
         {
             ChecksPerRound = number =>
                 At(number).Options.AutopilotReconcileInterval.Nanos / At(number).Options.AutopilotStateInterval.Nanos,
-            IsHeld = number => At(number).Node is { Autopilot.IsHeld: true },
+            IsHeld = number => At(number).Node is { Autopilot.IsPassive: true },
         },
         new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
         new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
@@ -181,7 +184,7 @@ public sealed partial class SimWorld
         new CallersAnswered(ClockOf, number => At(number).Options.ElectionTimeout, IsApplying),
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
-        Watches = new Watches(Order.InLog),
+        Watches = new Watches(Order.InLog), Checksums = new Checksums(this),
         _reconnections = new Reconnections(this), .. StartJobs(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];

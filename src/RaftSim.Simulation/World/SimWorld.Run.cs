@@ -81,7 +81,7 @@ public sealed partial class SimWorld
             _underFaults = null;
             Settle();
             _isRecoverable = _injector!.IsRecoverable();
-            if (_isRecoverable)
+            if (_isRecoverable && Checksums is not { IsPlanted: true })
             {
                 _liveness = new Liveness(this);
                 _liveness.Check();
@@ -91,6 +91,11 @@ public sealed partial class SimWorld
 
             RequireLogs();
             RequireSameAnswers();
+            if (_isRecoverable)
+            {
+                Checksums?.Examine();
+            }
+
             RequireStrikes();
             RequireTimes();
         }

@@ -37,9 +37,9 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         Compatibility compatibility = new(Self, members, callers);
         _applier = new Applier(Self, events, callers, new LostWrites(Self, callers.Pending), this);
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
+        StatusReports reports = new(Self, members, outbox, log, new OwnChecksums(Self, events, this));
         Leadership = new Leadership(
-            Self, events, identities, members, outbox, callers, new StatusReports(Self, members, outbox, log), _applier,
-            compatibility, Discovery);
+            Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery);
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
 
         RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters);

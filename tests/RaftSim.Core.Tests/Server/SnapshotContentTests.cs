@@ -28,7 +28,7 @@ public sealed class SnapshotContentTests
                 byte[] state = [.. Enumerable.Range(0, length).Select(i => (byte)(i + configuration))];
                 byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
 
-                List<byte[]> chunks = Take(prefix, state, out SnapshotTaking taking);
+                List<byte[]> chunks = Take(manifest, state, out SnapshotTaking taking);
                 byte[] restored = Restore(chunks, taking.Stored, out SnapshotRestore restore);
 
                 string what = $"a manifest with {configuration} bytes, a state of {length}";
@@ -92,9 +92,10 @@ public sealed class SnapshotContentTests
     private static SnapshotManifest Manifest(int bytes) =>
         new(new(12), Enumerable.Range(0, bytes).Select(i => (byte)(i * 7)).ToArray(), null, new(3), new(9), Duration.Seconds(4));
 
-    private static List<byte[]> Take(byte[] prefix, byte[] state, out SnapshotTaking taking)
+    private static List<byte[]> Take(SnapshotManifest manifest, byte[] state, out SnapshotTaking taking)
     {
-        taking = new(1, new(Stored.Last, new(12), default, 0), Stored, prefix);
+        taking = new(1, new(Stored.Last, new(12), default, 0), Stored, manifest);
+        taking.NoteCaptured(manifest.Checksum);
         List<byte[]> chunks = [];
         int read = 0;
         bool isLast;

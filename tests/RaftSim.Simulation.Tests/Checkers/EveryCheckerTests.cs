@@ -16,6 +16,7 @@ public sealed class EveryCheckerTests
         ["all-follow"] = typeof(LivenessUnderFaultsTests),
         ["autopilot-safety"] = typeof(AutopilotCheckerTests),
         ["callers-answered"] = typeof(CallersAnsweredTests),
+        ["checksums"] = typeof(ChecksumTests),
         ["command-order"] = typeof(ClusterTimeTests),
         ["committed-never-changes"] = typeof(RaftCheckerTests),
         ["committed-on-quorum"] = typeof(RaftCheckerTests),

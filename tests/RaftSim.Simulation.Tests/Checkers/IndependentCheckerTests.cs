@@ -14,7 +14,8 @@ public sealed class IndependentCheckerTests
     [
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
-        "ISnapshotSink.Commit", "ISnapshotSink.Write",
+        "ISnapshotSink.Commit", "ISnapshotSink.Write", "ISnapshotSource.Read",
+        "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
         "IStateMachine.get_WakeAt",
         "RaftNode.EntryAt",

@@ -142,6 +142,10 @@ internal sealed class Applier
     public byte[] CapturePrefix(SnapshotHandle handle) =>
         _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
 
+    /// <summary>Returns what <see cref="CapturePrefix"/> encodes.</summary>
+    public SnapshotManifest CaptureManifest(SnapshotHandle handle) =>
+        _replicated.CaptureManifest(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
+
     /// <summary>Notes when the state machine wanted to be woken after an index, unless a later wish is known.</summary>
     public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
 

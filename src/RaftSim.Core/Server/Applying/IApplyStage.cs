@@ -63,6 +63,11 @@ public interface IApplyStage
     internal IStateMachine? Machine => null;
 
     /// <summary>
+    /// Queues a call of <see cref="Checksummer.Poll"/>, and returns the result of the latest one that has ended, without waiting.
+    /// </summary>
+    internal ChecksumReport PollChecksums(ChecksumPoll poll) => ChecksumReport.Empty;
+
+    /// <summary>
     /// Queues commands in log order. Once they are applied, the stage must report everything up to <paramref name="through"/>
     /// as applied, with one result for each of <paramref name="entries"/>, even if there are no entries.
     /// </summary>
@@ -129,6 +134,9 @@ public enum SnapshotOpKind : byte
 public readonly record struct SnapshotOp(
     ulong Number, SnapshotOpKind Kind, LogIndex Through = default, Memory<byte> Buffer = default)
 {
+    /// <summary>For CommitRestore: the checksum that the snapshot has kept, if any.</summary>
+    internal RunningChecksum? Checksum { get; init; }
+
     /// <summary>
     /// Fills the buffer from a state, as Read requires. Returns the number of bytes, which is lower than the size of
     /// the buffer only at the end.
@@ -159,6 +167,9 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
 {
     /// <summary>For CaptureCopy: the <see cref="IStateMachine.SnapshotName"/>.</summary>
     public string Name { get; init; } = "";
+
+    /// <summary>For Capture: the checksum that belongs to the captured state.</summary>
+    internal RunningChecksum Checksum { get; init; }
 
     /// <summary>For CommitRestore: the <see cref="IStateMachine.WakeAt"/> of the restored state.</summary>
     internal TimeSpan? WakeAt { get; init; }

@@ -49,6 +49,13 @@ public interface IStateMachine
     void Wake(in AppliedEntry entry) { }
 
     /// <summary>
+    /// Returns a checksum of the state, which servers compare to find one that differs. Equal states must have equal checksums on
+    /// all servers of the same <see cref="CodeVersion"/>. It is called between two commands, about every 10 seconds, and must be
+    /// quick and change nothing. Default: <see langword="null"/>, which means that answers and events are compared instead.
+    /// </summary>
+    ulong? GetStateChecksum() => null;
+
+    /// <summary>
     /// Answers a query without changing anything, on the thread that applies commands. If it throws, the caller
     /// receives the message, and nothing else happens. Default: no queries are answered.
     /// </summary>

@@ -167,7 +167,11 @@ public sealed class ReplicatedState
     /// Returns the first bytes of a snapshot's content: everything except the sessions and the state machine.
     /// </summary>
     internal byte[] CapturePrefix(LogIndex configurationIndex, ReadOnlyMemory<byte> configuration, Skip[]? skips = null) =>
-        SnapshotPrefix.Of(SnapshotMap.Encode(new SnapshotManifest(
+        SnapshotPrefix.Of(SnapshotMap.Encode(CaptureManifest(configurationIndex, configuration, skips)));
+
+    /// <summary>Returns what <see cref="CapturePrefix"/> encodes.</summary>
+    internal SnapshotManifest CaptureManifest(LogIndex configurationIndex, ReadOnlyMemory<byte> configuration, Skip[]? skips) =>
+        new(
             configurationIndex,
             configuration,
             Cluster.Autopilot,
@@ -181,7 +185,7 @@ public sealed class ReplicatedState
             UsedVersion = Cluster.UsedVersion,
             Skips = skips ?? [],
             IndexShift = Cluster.IndexShift,
-        }));
+        };
 
     private AppliedEntry EntryOf(ClusterCommand command, LogIndex index, Term term, ReadOnlyMemory<byte> payload) =>
         new(index, term, command.Time, command.Id, payload)

@@ -23,6 +23,8 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>The user's state machine.</summary>
     public IStateMachine Inner { get; } = machine;
 
+    internal Checksummer Checksums { get; } = new(machine);
+
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
 
@@ -38,7 +40,13 @@ public sealed class SessionMachine(IStateMachine machine)
         && entry.Session is null or { Verb: SessionVerb.Propose };
 
     /// <summary>Applies one committed entry, and returns its result.</summary>
-    public ApplyResult Apply(in AppliedEntry entry) => Carry(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
+    public ApplyResult Apply(in AppliedEntry entry)
+    {
+        Checksums.BeforeApply(entry);
+        ApplyResult result = Carry(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
+        Checksums.AfterApply(entry, result);
+        return result;
+    }
 
     private ApplyResult Carry(in AppliedEntry entry)
     {

@@ -56,6 +56,18 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <inheritdoc/>
     public virtual Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => null;
 
+    /// <inheritdoc/>
+    public virtual ulong? GetStateChecksum() => null;
+
+    /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>
+    internal virtual ulong StateShape => 0;
+
+    /// <summary>
+    /// Returns a checksum of what <see cref="Save"/> writes, for <see cref="GetStateChecksum"/>. Equal states must be saved as
+    /// equal bytes, except that the order of members and items in JSON does not count.
+    /// </summary>
+    protected ulong GetSavedChecksum() => Digest.OfState(Saved().Span);
+
     /// <summary>Writes the whole state, in a form that <see cref="Load"/> reads. It must not change the state.</summary>
     /// <param name="state">Receives the state.</param>
     protected abstract void Save(IBufferWriter<byte> state);

@@ -88,6 +88,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
     }
 
+    /// <inheritdoc cref="Checksummer.Poll"/>
+    internal ChecksumReport PollChecksums(ChecksumPoll poll) => machine.Checksums.Poll(poll);
+
     /// <summary>
     /// Carries out a step of taking or restoring a snapshot. Returns the result to report with
     /// <see cref="ServerInput.SnapshotStep"/>, including errors of the state machine; <see langword="null"/> for the
@@ -177,7 +180,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 }
 
                 _captured = (op.Number, new WholeReads(source));
-                break;
+                return new SnapshotOpResult(op.Kind) { Checksum = machine.Checksums.Running };
             case SnapshotOpKind.CaptureCopy:
                 if (machine.Capture() is not { } copy)
                 {
@@ -203,6 +206,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                     sink.Commit();
                 }
 
+                machine.Checksums.Replace(op.Checksum ?? RunningChecksum.NotBegun(op.Through));
                 return new SnapshotOpResult(op.Kind) { WakeAt = machine.WakeAt };
             default:
                 throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a snapshot step");

@@ -41,6 +41,7 @@ internal sealed class AutopilotRunner(
         if (now >= autopilot.Driver.NextDeadline)
         {
             ReportSilence(now);
+            autopilot.CompareOwnState(now);
             autopilot.Driver.Tick(autopilot.Gather(now), now);
         }
 
@@ -82,7 +83,7 @@ internal sealed class AutopilotRunner(
     {
         if (self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
         {
-            StatsRequest request = new(round) { Roster = members.Roster.PartFor(id) };
+            StatsRequest request = new(round) { Roster = members.Roster.PartFor(id), Verdict = autopilot.VerdictOn(id) };
             outbox.Send(server, Lane.Datagram, ServerMessage.Of(request));
         }
     }

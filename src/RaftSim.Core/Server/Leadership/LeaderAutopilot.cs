@@ -12,6 +12,7 @@ internal sealed class LeaderAutopilot(
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
+    private readonly ChecksumJury _jury = new();
 
     public AutopilotDriver Driver { get; } = new(
         self.Options.AutopilotStateInterval, self.Options.AutopilotReconcileInterval, new AutopilotPromoter(),
@@ -23,6 +24,14 @@ internal sealed class LeaderAutopilot(
     /// <summary>Whether autopilot only checks health for now. Only the simulator sets this, before a scenario begins.</summary>
     public bool IsHeld { get; set; }
 
+    /// <summary>
+    /// Whether autopilot changes nothing. A leader whose own state differs could remove the servers that are right, and give
+    /// their votes to copies of itself.
+    /// </summary>
+    public bool IsPassive => IsHeld || Divergence.IsFound || State?.Find(self.Id) is { Stats.Divergence.IsFound: true };
+
+    private Divergence Divergence => reports.Checksums.Latest.Divergence;
+
     // Switches off the settings that need servers without a vote, if the engine does not support such servers.
     private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
@@ -33,6 +42,7 @@ internal sealed class LeaderAutopilot(
     {
         Driver.Stop();
         _history.Clear();
+        _jury.Clear();
     }
 
     /// <summary>Corrects all recorded times after the wall clock was set.</summary>
@@ -48,7 +58,17 @@ internal sealed class LeaderAutopilot(
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
-        return IsHeld ? inputs with { ReconciliationEnabled = false } : inputs;
+        return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
+    }
+
+    /// <summary>Returns what the checksums show about a server's state; <see langword="null"/> for nothing.</summary>
+    public ChecksumVerdict? VerdictOn(ServerId server) => _jury.Judge(server, self.Raft.Configuration);
+
+    /// <summary>Does for this server what a request for stats does for the others.</summary>
+    public void CompareOwnState(MonoTime now)
+    {
+        reports.Checksums.Poll(VerdictOn(self.Id), now);
+        _jury.Hear(self.Id, reports.Checksums.Latest.Samples);
     }
 
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
@@ -66,6 +86,7 @@ internal sealed class LeaderAutopilot(
         if (isMember && Driver.IsRunning)
         {
             members.Roster.Acknowledge(envelope.From, reply.RosterVersion);
+            _jury.Hear(envelope.From, reply.Checksums);
             Driver.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
         }
     }
@@ -97,6 +118,7 @@ internal sealed class LeaderAutopilot(
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
+        problems.AddRange(Divergence.IsFound ? ["autopilot changes nothing while the leader's own state differs"] : []);
         if (!self.HasNonVoters && state.Autopilot is { } settings)
         {
             const string NoEffect = "has no effect: the engine does not support non-voters";

@@ -5,8 +5,11 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>Describes what this server knows about itself, the others and the configuration, with or without a leader.</summary>
-internal sealed class StatusReports(ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log)
+internal sealed class StatusReports(
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, OwnChecksums checksums)
 {
+    public OwnChecksums Checksums => checksums;
+
     /// <summary>Describes this server and all that it knows of.</summary>
     public AgentReply DescribeAgent(MonoTime now)
     {
@@ -58,13 +61,16 @@ internal sealed class StatusReports(ThisServer self, MemberDirectory members, Se
         if (envelope.From == status.Leader && request.Round != 0)
         {
             members.Roster.Take(request.Roster, now);
+            checksums.Poll(request.Verdict, now);
         }
 
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
+        ServerStats stats = new(contact, status.LastTerm, status.LastIndex) { Divergence = checksums.Latest.Divergence };
         outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(
-            new StatsReply(request.Round, new ServerStats(contact, status.LastTerm, status.LastIndex))
+            new StatsReply(request.Round, stats)
             {
+                Checksums = checksums.Latest.Samples,
                 IsDiskFull = log.IsDiskFull,
                 RosterVersion = members.Roster.Version,
             }));

@@ -213,6 +213,9 @@ public sealed record StatsRequest(ulong Round)
 {
     /// <summary>News about the other servers. Leaders of older versions send none.</summary>
     internal RosterPart? Roster { get; init; }
+
+    /// <summary>What the leader has found about the receiver's state; <see langword="null"/> for nothing.</summary>
+    internal ChecksumVerdict? Verdict { get; init; }
 }
 
 /// <summary>A server's stats.</summary>
@@ -226,6 +229,9 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
 
     /// <summary>The version of the leader's roster that the server has.</summary>
     internal ulong RosterVersion { get; init; }
+
+    /// <inheritdoc cref="ChecksumReport.Samples"/>
+    internal IReadOnlyList<ChecksumSample> Checksums { get; init; } = [];
 }
 
 /// <summary>

@@ -25,6 +25,9 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     /// <inheritdoc/>
     IStateMachine? IApplyStage.Machine => stage.Machine;
 
+    /// <inheritdoc/>
+    ChecksumReport IApplyStage.PollChecksums(ChecksumPoll poll) => stage.PollChecksums(poll);
+
     /// <summary>Why the server must stop. Nothing is applied after that.</summary>
     public string? Failure { get; private set; }
 

@@ -137,7 +137,7 @@ internal sealed class SnapshotInstaller(
 
         _committing = restore.Number;
         _committingThrough = last;
-        apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last));
+        apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last) { Checksum = restore.Manifest.Checksum });
         if (self.HasConsensus)
         {
             Install(restore, now);

@@ -33,6 +33,9 @@ public sealed record SnapshotManifest(
     /// <inheritdoc cref="ClusterState.UsedVersion"/>
     internal int UsedVersion { get; init; }
 
+    /// <summary>The checksum of the answers that led to the state. Archives and snapshots of older versions have none.</summary>
+    internal RunningChecksum? Checksum { get; init; }
+
     /// <inheritdoc cref="SkipState.Agreed"/>
     internal Skip[] Skips { get; init; } = [];
 }

@@ -111,7 +111,7 @@ internal sealed class SnapshotTaker(
             identities.NextNumber(),
             handle,
             new StoredSnapshot(id, self.Cluster, handle.Last, self.Options.SnapshotChunkBytes),
-            applier.CapturePrefix(handle));
+            applier.CaptureManifest(handle));
         applier.NoteSnapshotBegun();
         apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, applier.Submitted));
     }
@@ -130,7 +130,7 @@ internal sealed class SnapshotTaker(
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {
-            taking.IsCaptured = true;
+            taking.NoteCaptured(result.Checksum);
             store.Create(taking.Stored);
             ReadOn(taking);
         }

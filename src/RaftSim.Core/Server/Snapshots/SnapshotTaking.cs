@@ -1,4 +1,5 @@
 using RaftSim.Storage;
+using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -6,13 +7,13 @@ namespace RaftSim.Server;
 /// <param name="number">The number of its steps in the apply stage.</param>
 /// <param name="handle">Describes the snapshot to the consensus.</param>
 /// <param name="stored">Describes the snapshot to the store.</param>
-/// <param name="prefix">The first bytes of its content.</param>
+/// <param name="manifest">The first part of its content.</param>
 internal sealed class SnapshotTaking(
-    ulong number, SnapshotHandle handle, in StoredSnapshot stored, ReadOnlyMemory<byte> prefix)
+    ulong number, SnapshotHandle handle, in StoredSnapshot stored, SnapshotManifest manifest)
 {
     private readonly byte[] _chunk = new byte[SnapshotFormat.ChunkHeaderBytes + stored.ChunkBytes];
     private int _filled;
-    private ReadOnlyMemory<byte> _prefix = prefix;
+    private ReadOnlyMemory<byte> _prefix;
     private ulong _nextChunk;
 
     public ulong Number { get; } = number;
@@ -25,10 +26,14 @@ internal sealed class SnapshotTaking(
     public LogIndex Through => Handle.Last.Index;
 
     /// <summary>Whether the state has been captured and the file begun.</summary>
-    public bool IsCaptured { get; set; }
+    public bool IsCaptured { get; private set; }
 
     /// <summary>The bytes of content so far.</summary>
     public long Length { get; private set; }
+
+    /// <summary>Completes the manifest with the checksum of the state, which has been captured now.</summary>
+    public void NoteCaptured(RunningChecksum? checksum) =>
+        (IsCaptured, _prefix) = (true, SnapshotPrefix.Of(SnapshotMap.Encode(manifest with { Checksum = checksum })));
 
     /// <summary>Begins the next chunk. Returns the part of it that the state machine has to fill.</summary>
     public Memory<byte> NextChunk()

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Collections;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Schema;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -42,6 +44,11 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
     }
 
     internal override bool Knows(Type type) => context.GetTypeInfo(type) is not null;
+
+    // Preserved references are numbered in the order in which they are written.
+    internal override ulong ShapeOf<T>() => context.Options.ReferenceHandler is null
+        ? Digest.Of(Encoding.UTF8.GetBytes(InfoOf<T>().GetJsonSchemaAsNode().ToJsonString()))
+        : 0;
 
     // A parameter without a default must be given, unless it may be null, or the context itself would leave it out.
     private static void RequireParameters(JsonTypeInfo info)

@@ -45,4 +45,8 @@ public abstract class RaftSerializer
 
     /// <summary>Whether values of a type can be written and read, as far as that is known in advance.</summary>
     internal virtual bool Knows(Type type) => true;
+
+    /// <summary>Identifies the JSON of a type; 0 unless equal values are known to give the same members and items.</summary>
+    /// <typeparam name="T">The declared type of the values.</typeparam>
+    internal virtual ulong ShapeOf<T>() => 0;
 }

@@ -13,6 +13,11 @@ namespace RaftSim.Server;
 /// <typeparam name="TResult">The answer to a query.</typeparam>
 public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult> : SimpleStateMachine
 {
+    // Commands wait while the state is written for a checksum.
+    private const int ChecksumBytesMax = 1 << 20;
+
+    private ulong? _shape;
+
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
     /// <param name="serializer">A context of System.Text.Json's source generator, or a serializer of your own.</param>
     /// <param name="state">The state before the first command. No other instance may share an object that changes.</param>
@@ -50,6 +55,31 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <inheritdoc/>
     public sealed override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
         Serializer.Write(Query(Read<TQuery>(query)), result);
+
+    /// <summary>
+    /// Returns a checksum of <see cref="State"/> as JSON, in which the order of members and items does not count. Returns
+    /// <see langword="null"/> for more than 1 MiB, and for a serializer of your own.
+    /// </summary>
+    public override ulong? GetStateChecksum()
+    {
+        if (StateShape == 0)
+        {
+            return null;
+        }
+
+        LimitedWriter state = new(ChecksumBytesMax);
+        try
+        {
+            Serializer.Write(State, state);
+            return Digest.OfState(state.Written);
+        }
+        catch (InvalidOperationException) when (state.IsExceeded)
+        {
+            return null;
+        }
+    }
+
+    internal sealed override ulong StateShape => _shape ??= Serializer.ShapeOf<TState>();
 
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }

@@ -120,6 +120,9 @@ function causeOf(server) {
   if (server.Cause === "LastContactTooOld") {
     return server.Contact <= UsualContact ? "threshold" : "slow";
   }
+  if (server.Cause === "StateDiffers") {
+    return "differs";
+  }
   if (server.Cause === "TooFarBehind") {
     return "behind";
   }
@@ -133,6 +136,7 @@ const Advice = {
   slow: who => `Check the network between the leader and ${who}, and the load on these machines.`,
   behind: (who, settings) => `Let ${who} catch up. If that does not happen, check the disk and the network, `
     + `or raise MaxTrailingLogs from ${settings?.MaxTrailingLogs}.`,
+  differs: who => `Replace the data folder of ${who} while another server leads, or restore an archive.`,
   other: who => `If this continues, check the log of ${who}.`,
 };
 

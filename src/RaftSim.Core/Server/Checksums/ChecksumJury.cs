@@ -1,0 +1,63 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Compares the samples of all servers on the leader, whose own count like any other. A server is found to differ only when at
+/// least half of the voters contradict it. So a voter that is slow or down never causes a report about another one.
+/// </summary>
+internal sealed class ChecksumJury
+{
+    private readonly SortedDictionary<ServerId, IReadOnlyList<ChecksumSample>> _samples = [];
+
+    /// <summary>Records the latest samples of a server.</summary>
+    public void Hear(ServerId server, IReadOnlyList<ChecksumSample> samples) => _samples[server] = samples;
+
+    /// <summary>Forgets all samples, because the term has ended.</summary>
+    public void Clear() => _samples.Clear();
+
+    /// <summary>Judges the newest sample of a server that can be judged; <see langword="null"/> if there is none.</summary>
+    public ChecksumVerdict? Judge(ServerId server, Configuration configuration)
+    {
+        if (_samples.Count > configuration.Servers.Length)
+        {
+            _samples.Keys.Where(id => !configuration.Contains(id)).ToList().ForEach(id => _samples.Remove(id));
+        }
+
+        int voters = configuration.VoterCount;
+        foreach (ChecksumSample sample in _samples.GetValueOrDefault(server, []))
+        {
+            List<ChecksumSample> votes = VotesAt(sample.Index, configuration);
+            if (HasMajority(sample, votes, voters))
+            {
+                return new(sample, default);
+            }
+
+            if (votes.Count(vote => vote.AgreesWith(sample) == false) * 2 >= voters)
+            {
+                return new(sample, new Divergence(sample.Index, IsTie: !votes.Exists(vote => HasMajority(vote, votes, voters))));
+            }
+        }
+
+        return null;
+    }
+
+    private static bool HasMajority(ChecksumSample sample, List<ChecksumSample> votes, int voters) =>
+        votes.Count(vote => vote.AgreesWith(sample) == true) * 2 > voters;
+
+    private List<ChecksumSample> VotesAt(LogIndex index, Configuration configuration)
+    {
+        List<ChecksumSample> votes = [];
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            if (server.Suffrage == Suffrage.Voter
+                && _samples.GetValueOrDefault(server.Id, []).FirstOrDefault(sample => sample.Index == index) is { } vote)
+            {
+                votes.Add(vote);
+            }
+        }
+
+        return votes;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Buffers.Binary;
+using System.Text.Json;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Computes checksums of 64 bits that find accidents, not attacks. They are stored and sent, so the results must never change.
+/// </summary>
+internal static class Digest
+{
+    private const int JsonDepthMax = 256;
+
+    /// <summary>Continues a checksum with some bytes and their length.</summary>
+    public static ulong Of(ReadOnlySpan<byte> bytes, ulong before = 0)
+    {
+        ulong sum = Prng.Hash(before, (ulong)bytes.Length + 1);
+        for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
+        {
+            sum = Prng.Hash(sum, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
+        }
+
+        foreach (byte value in bytes)
+        {
+            sum = Prng.Hash(sum, value);
+        }
+
+        return sum;
+    }
+
+    /// <summary>
+    /// Returns the checksum of a saved state. In JSON, the order of members and items does not count, because that of a
+    /// dictionary or a set depends on its past.
+    /// </summary>
+    public static ulong OfState(ReadOnlySpan<byte> state)
+    {
+        try
+        {
+            Utf8JsonReader reader = new(state, new JsonReaderOptions { MaxDepth = JsonDepthMax });
+            reader.Read();
+            ulong sum = OfValue(ref reader);
+            return reader.Read() ? Of(state) : sum;
+        }
+        catch (JsonException)
+        {
+            return Of(state);
+        }
+    }
+
+    private static ulong OfValue(ref Utf8JsonReader reader)
+    {
+        JsonTokenType type = reader.TokenType;
+        if (type is JsonTokenType.StartObject or JsonTokenType.StartArray)
+        {
+            ulong items = 0;
+            while (reader.Read() && reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
+            {
+                items = unchecked(items + OfValue(ref reader));
+            }
+
+            return Prng.Hash(items, (ulong)type);
+        }
+
+        ulong token = Of(reader.ValueSpan, (ulong)type);
+        return type == JsonTokenType.PropertyName && reader.Read() ? Prng.Hash(token, OfValue(ref reader)) : token;
+    }
+}

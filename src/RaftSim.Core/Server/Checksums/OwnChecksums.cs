@@ -1,0 +1,35 @@
+using RaftSim.Autopilot;
+
+namespace RaftSim.Server;
+
+/// <summary>Fetches this server's checksums from the apply stage, and reports what the leader has found.</summary>
+internal sealed class OwnChecksums(ThisServer self, Reporter events, IApplyStage apply)
+{
+    private const int QuietRounds = 5;
+
+    public ChecksumReport Latest { get; private set; } = ChecksumReport.Empty;
+
+    /// <summary>Passes the leader's verdict on, if there is one, and renews <see cref="Latest"/>.</summary>
+    public void Poll(ChecksumVerdict? verdict, MonoTime now)
+    {
+        ChecksumReport before = Latest;
+        Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * QuietRounds));
+        Divergence divergence = Latest.Divergence;
+        if (divergence.IsFound && (!before.Divergence.IsFound || before.Divergence.IsTie != divergence.IsTie))
+        {
+            events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done, ReasonCode.StateDiffers),
+                $"{self.Options.Name} has diverged: {divergence.Text}; replace its data folder or restore an archive");
+        }
+        else if (!divergence.IsFound && before.Divergence.IsFound)
+        {
+            events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done),
+                $"the state of {self.Options.Name} is no longer known to differ");
+        }
+
+        if (Latest.Problem.Length > 0 && before.Problem.Length == 0)
+        {
+            events.Raise(ServerEventKind.Refused, new(EventAction.CompareState, EventPhase.Failed),
+                $"the state machine gave no checksum, so only its answers are compared: {Latest.Problem}");
+        }
+    }
+}

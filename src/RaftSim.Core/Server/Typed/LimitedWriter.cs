@@ -1,0 +1,32 @@
+using System.Buffers;
+
+namespace RaftSim.Server;
+
+/// <summary>Collects bytes, and stops their writer with an exception as soon as there are too many.</summary>
+internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
+{
+    private readonly ArrayBufferWriter<byte> _bytes = new();
+
+    public bool IsExceeded { get; private set; }
+
+    public ReadOnlySpan<byte> Written => _bytes.WrittenSpan;
+
+    public void Advance(int count)
+    {
+        RequireRoom(count);
+        _bytes.Advance(count);
+    }
+
+    public Memory<byte> GetMemory(int sizeHint = 0) => _bytes.GetMemory(sizeHint);
+
+    public Span<byte> GetSpan(int sizeHint = 0) => _bytes.GetSpan(sizeHint);
+
+    private void RequireRoom(int count)
+    {
+        IsExceeded |= count > bytesMax - _bytes.WrittenCount;
+        if (IsExceeded)
+        {
+            throw new InvalidOperationException($"more than {bytesMax} bytes were written");
+        }
+    }
+}

@@ -1,0 +1,189 @@
+using RaftSim.Autopilot;
+using RaftSim.Conformance;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.Machines;
+
+/// <summary>Tests that servers find a state that differs, and report no other.</summary>
+public sealed class ChecksumTests
+{
+    private static readonly Duration _minute = Duration.Seconds(60);
+
+    // Goal: the leader and a follower are named within a minute, by answers or by the state, in a busy or an idle cluster. The
+    // server stays a voter, and the comparison writes no entry.
+    [Theory]
+    [InlineData(true, true, true)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    [InlineData(false, false, true)]
+    public void A_server_that_differs_is_named(bool hasChecksum, bool isLeader, bool isBusy)
+    {
+        SimWorld world = Start(3, hasChecksum);
+        int wrong = (world.Leader!.Value + (isLeader ? 0 : 1)) % 3;
+        Drift(world, wrong);
+        Write(world, hasChecksum ? 0 : 1);
+        LogIndex before = world.Committed;
+        for (int second = 0; second < 60; second++)
+        {
+            Write(world, isBusy ? 1 : 0);
+            world.RunFor(Duration.Seconds(1));
+        }
+
+        Assert.Equal([wrong], Reported(world));
+        Assert.Equal(before + (isBusy ? 60UL : 0), world.Committed);
+        Assert.False(world.Node(wrong).Divergence.IsTie);
+        Assert.Equal((false, 0, 3), (State(world).Healthy, State(world).FailureTolerance, State(world).Voters.Count));
+    }
+
+    // Goal: an old version that ignores a command is named. Its snapshots keep the finding through an upgrade, and a new data
+    // folder ends it.
+    [Fact]
+    public void An_ignored_command_is_reported_until_the_state_is_replaced()
+    {
+        SimWorld world = new(1, 3, new SimOptions
+        {
+            StateMachine = () => new Unversioned(1),
+            UpgradedStateMachine = () => new Unversioned(2),
+            Configure = (_, options) => options with { SnapshotEntries = 5 },
+            EncodesMessages = true,
+        });
+        world.UpgradeStateMachine(0);
+        world.UpgradeStateMachine(1);
+        world.RunFor(Duration.Seconds(8));
+        world.Checksums!.Plant(2);
+        Write(world, 1);
+        world.Propose(0, VersionedMachine.Twice);
+        Write(world, 12);
+        Assert.True(world.RunUntil(() => Reported(world) is [2], _minute));
+
+        world.Kill(0);
+        world.Restart(0);
+        world.UpgradeStateMachine(2);
+        world.RunFor(_minute);
+        Assert.Equal([2], Reported(world));
+
+        world.Wipe(2);
+        world.Restart(2);
+        world.RunFor(_minute);
+        Assert.Equal((true, 3), (State(world).Healthy, State(world).Voters.Count));
+    }
+
+    // Goal: without a majority for any state, all servers are reported, none loses its vote, and writes continue.
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_tie_names_all(int servers)
+    {
+        SimWorld world = Start(servers, hasChecksum: true);
+        for (int server = 1; server < servers; server++)
+        {
+            Drift(world, server, by: server);
+        }
+
+        world.RunFor(_minute);
+        Write(world, 1);
+        Assert.Equal(Enumerable.Range(0, servers), Reported(world));
+        Assert.All(State(world).Servers, server => Assert.True(server.Stats.Divergence.IsTie && server.HasVotingRights));
+    }
+
+    // Goal: while the third server is down, neither of two that differ is blamed. When it is back, it decides.
+    [Fact]
+    public void An_absent_server_gets_no_other_blamed()
+    {
+        SimWorld world = new(1, 3, new SimOptions
+        {
+            StateMachine = () => new DriftingMachine(hasChecksum: true),
+            Configure = (_, options) => options with { ReconciliationEnabled = false },
+        });
+        world.RunFor(Duration.Seconds(8));
+        world.Kill(0);
+        world.RunFor(Duration.Seconds(8));
+        Write(world, 1);
+        Drift(world, 1);
+        world.RunFor(_minute);
+        Assert.Empty(Reported(world));
+        world.Restart(0);
+        Assert.True(world.RunUntil(() => Reported(world) is [1], _minute));
+    }
+
+    // Goal: under all faults, a planted difference is reported for as long as it exists, and no server that is right ever is.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reports_are_right_under_all_faults(bool hasChecksum)
+    {
+        int found = 0;
+        for (int seed = 1; seed <= Repeats.Of(4, 200); seed++)
+        {
+            SimWorld world = SimWorld.Swarm(
+                (ulong)seed, options => options with { StateMachine = () => new DriftingMachine(hasChecksum) });
+            world.RunFor(Duration.Seconds(5));
+            Drift(world, 0);
+            world.Run(Duration.Seconds(20)).RequireSuccess();
+            found += Reported(world).Length;
+        }
+
+        Assert.NotEqual(0, found);
+    }
+
+    // Goal: the checker finds a difference that is not reported. Here it shows in no answer, because no command follows.
+    [Fact]
+    public void A_missing_report_is_found()
+    {
+        SimWorld world = Start(3, hasChecksum: false);
+        Drift(world, 1);
+        Assert.Throws<SimulationFailedException>(world.Checksums!.Examine);
+        Assert.Equal("checksums", world.Result.Violation?.Checker);
+    }
+
+    // Goal: a difference that the world has not planted fails the run, when it is reported or at the end.
+    [Theory]
+    [InlineData(true, "server 1 is reported")]
+    [InlineData(false, "servers 0 and 1 have different checksums")]
+    public void An_unexpected_difference_is_found(bool waits, string text)
+    {
+        SimWorld world = Start(3, hasChecksum: true);
+        ((DriftingMachine)world.StateMachine(1)).Drift();
+        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : world.Checksums!.Examine);
+        Assert.Equal("checksums", world.Result.Violation?.Checker);
+        Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
+    }
+
+    private static SimWorld Start(int servers, bool hasChecksum)
+    {
+        SimWorld world = new(
+            1, servers, new SimOptions { StateMachine = () => new DriftingMachine(hasChecksum), EncodesMessages = true });
+        world.RunFor(Duration.Seconds(8));
+        Write(world, 1);
+        world.RunFor(Duration.Seconds(2));
+        return world;
+    }
+
+    private static void Drift(SimWorld world, int server, long by = 1_000_000)
+    {
+        world.Checksums!.Plant(server);
+        ((DriftingMachine)world.StateMachine(server)).Drift(by);
+    }
+
+    private static void Write(SimWorld world, int commands)
+    {
+        for (int i = 0; i < commands; i++)
+        {
+            SimRequest request = world.Propose(world.Leader!.Value, VersionedMachine.Add);
+            Assert.True(world.RunUntil(() => request.Reply is CommandReply, _minute));
+        }
+    }
+
+    private static AutopilotState State(SimWorld world) => world.Node(world.Leader!.Value).AutopilotState!;
+
+    private static int[] Reported(SimWorld world) =>
+    [
+        .. Enumerable.Range(0, world.ServerCount).Where(server => world.Leader is not null
+            && State(world)?.Find(world.Status(server).Self) is { Health.Healthy: false, Stats.Divergence.IsFound: true }),
+    ];
+
+    private sealed class Unversioned(int version) : VersionedMachine(version)
+    {
+        public override int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
+    }
+}
