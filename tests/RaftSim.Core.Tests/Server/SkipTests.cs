@@ -9,6 +9,14 @@ public sealed class SkipTests
 {
     private static readonly AppliedEntry _entry = new(new(57), new(3), default, new(new("s1"), 11, 4), new byte[] { 1 });
 
+    private static ServerOptions Options => new()
+    {
+        Name = "s1",
+        Address = new("s1:1"),
+        Peers = [new("s1", new("s1:1"))],
+        WallClockOrigin = default,
+    };
+
     // Goal: a value names one entry, and not the same index of another term, request or cluster.
     [Fact]
     public void A_value_names_one_entry()
@@ -47,15 +55,7 @@ public sealed class SkipTests
     [InlineData("57-9f3a12c4,58")]
     public void A_malformed_value_is_refused(string value)
     {
-        ServerAddress address = new("s1:1");
-        ServerOptions options = new()
-        {
-            Name = "s1",
-            Address = address,
-            Peers = [new("s1", address)],
-            WallClockOrigin = default,
-            SkipCommands = value,
-        };
+        ServerOptions options = Options with { SkipCommands = value };
         Assert.Equal(
             [$"SkipCommands \"{value}\": must be the value that the error of the state machine names, such as 57-9f3a12c4"],
             options.Problems());
@@ -81,6 +81,36 @@ public sealed class SkipTests
 
         sink.Commit();
         Assert.Equal(ApplyOutcome.Skipped, restored.Apply(first with { Index = new(58) }).Outcome);
+    }
+
+    // Goal: a server whose state includes a skipped command stops, whether it first gets that state or the skip.
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void A_state_that_has_not_obeyed_a_skip_is_fatal(bool isObeyed, bool isSkipFirst)
+    {
+        Skip skip = Skip.Of(_entry, null);
+        ThisServer self = new(Options, null, default);
+        SkipGate gate = new(self, new Reporter(self, new NoEvents()), stage: null!);
+        if (isSkipFirst)
+        {
+            gate.Agree(skip);
+        }
+
+        gate.Restore(isObeyed ? [skip] : [], skip.Index);
+        gate.Agree(skip);
+        string line = "s1 has not skipped the command at index 57, but the cluster has: start it with the setting "
+            + $"SkipCommands={skip}, and empty its data folder if it stops again";
+        Assert.Equal(isObeyed ? null : line, gate.Failure);
+    }
+
+    private sealed class NoEvents : IServerEvents
+    {
+        public void Replied(ulong requestId, ServerReply reply) { }
+
+        public void Raised(in ServerEvent serverEvent) { }
     }
 
     private sealed class Thrower : SimpleStateMachine

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Threading.Channels;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -86,6 +88,23 @@ public sealed class SkipCommandsTests
         Assert.Equal(
             ["SkipCommands=5-00000000 has no effect: s1 has no such entry to apply"],
             await lines.Reader.ReadAllAsync().ToArrayAsync());
+    }
+
+    // Goal: the error names the key in the program's own configuration section.
+    [Fact]
+    public async Task The_error_names_the_key_of_the_configuration()
+    {
+        IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection([new("Shop:Raft:Name", "s1")]).Build();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSingleton<IStateMachine>(new SumMachine(fears: 13))
+            .AddRaftServer(settings.GetSection("Shop:Raft"), Quick.Configure, exitOnUncaughtFailure: false)
+            .BuildServiceProvider();
+        ServerHost server = services.GetRequiredService<ServerHost>();
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new ProposeRequest(_fatal)).WaitAsync(Quick.SafetyNet);
+        ServerFailedException failure =
+            await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(Quick.SafetyNet));
+        Assert.Matches(" Shop:Raft:SkipCommands=[0-9]+-[0-9a-f]{8}$", failure.Message);
     }
 
     // Starts every server that has stopped with the value from the error.
