@@ -11,7 +11,7 @@ public sealed partial class ServerHost
     private readonly Dictionary<ulong, Call> _calls = [];
     private ulong _lastRequestId;
 
-    // The calls that only wait for an index or for events. They are no sign of load.
+    // The calls that only wait for an index or for events. They are no sign of load, and have a limit of their own.
     private int _waits;
     private bool _isClosedToCalls = true;
     private volatile bool _isStopping;
@@ -78,9 +78,10 @@ public sealed partial class ServerHost
         bool isDeferred;
         lock (_calling)
         {
-            if (_calls.Count >= Limits.PendingRequestsMax)
+            int alike = request is WaitRequest ? _waits : _calls.Count - _waits;
+            if (alike >= Limits.PendingRequestsMax)
             {
-                return new ErrorReply(ServerErrorKind.Busy, $"{_calls.Count} requests are already waiting");
+                return new ErrorReply(ServerErrorKind.Busy, $"{alike} requests are already waiting");
             }
 
             bool isHeld = request is ProposeRequest && HoldsCommands;

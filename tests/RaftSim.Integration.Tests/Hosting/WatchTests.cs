@@ -96,6 +96,20 @@ public sealed class WatchTests
         }
     }
 
+    // Goal: callers that wait have a limit of their own, so they keep no write out.
+    [Fact]
+    public async Task Waiting_callers_keep_no_write_out()
+    {
+        await using ServerHost host = Quick.Alone(new NewsMachine(), options => options.RequestTimeout = Duration.Seconds(3_600));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        RaftClient raft = new(host);
+        LogIndex far = new(20);
+        Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
+        Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far).WaitAsync(Quick.SafetyNet)));
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.Tell()))).WaitAsync(Quick.SafetyNet);
+        await all.WaitAsync(Quick.SafetyNet);
+    }
+
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
         raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
 
