@@ -8,14 +8,14 @@ namespace RaftSim.Server;
 /// <see cref="ServerOptions.SkipCommands"/>, and is also what is sent and stored.
 /// </summary>
 /// <param name="Index">The index of the entry in Raft's log.</param>
-/// <param name="Check">Tells the entry from all others at that index, such as those of other clusters.</param>
+/// <param name="Check">Distinguishes the entry from all others at that index, such as those of other clusters.</param>
 /// <param name="WakeAt">
 /// The <see cref="IStateMachine.WakeAt"/> for which the state machine is not woken from this entry on;
 /// <see langword="null"/> if the entry's command is left out.
 /// </param>
 internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeAt)
 {
-    /// <summary>What an operator is told is left out.</summary>
+    /// <summary>Describes the call for an operator.</summary>
     public string What => $"{(WakeAt is null ? "the command" : "the call of Wake")} at index {Index}";
 
     public static Skip Of(in AppliedEntry entry, TimeSpan? wakeAt)

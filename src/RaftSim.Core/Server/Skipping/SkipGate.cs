@@ -8,8 +8,8 @@ namespace RaftSim.Server;
 // 3. A snapshot obeys a skip that it does not list. None is begun while entries wait here.
 
 /// <summary>
-/// Stands before the apply stage, and tells it which calls of the state machine to leave out. While that is not decided for an
-/// entry, everything from there on waits, as it would behind a slow command.
+/// Passes entries to the apply stage, marked with the calls of the state machine to leave out. While that is undecided for an
+/// entry, everything from there on waits, as it would after a slow command.
 /// </summary>
 internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage stage) : IApplyStage
 {

@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>What a server tells the others about skips.</summary>
+/// <summary>What a server announces about skips.</summary>
 internal sealed class SkipState
 {
     /// <summary>
