@@ -30,6 +30,8 @@ public sealed partial class TypedStateMachineTests
     [InlineData("""{"$type":"all","Parts":[null]}""", "an item of Parts")]
     [InlineData("""{"$type":"all","Parts":[{"$type":"put","Key":null,"Count":1}]}""", "Key must not be null")]
     [InlineData("""{"$type":"all","Parts":[],"Tags":{"a":null}}""", "an item of Tags")]
+    [InlineData("""{"$type":"all","Parts":[],"Price":1e999}""", "infinity")]
+    [InlineData("""{"$type":"all","Parts":[],"Weights":[1,-1e39]}""", "infinity")]
     public void A_malformed_command_is_refused(string command, string reason) => Assert.Contains(
         reason,
         Assert.ThrowsAny<Exception>(() => new Stock().ValidateCommand(Encoding.UTF8.GetBytes(command))).Message,
@@ -40,6 +42,7 @@ public sealed partial class TypedStateMachineTests
     [InlineData("""{"$type":"put","Key":"a","Count":2}""")]
     [InlineData("""{"Count":2,"Note":null,"Day":1,"Key":"a","$type":"put"}""")]
     [InlineData("""{"$type":"all","Parts":[{"$type":"put","Key":"a","Count":2}],"Tags":{"a":"b"}}""")]
+    [InlineData("""{"$type":"all","Parts":[{"$type":"put","Key":"a","Count":2}],"Price":1e308,"Limit":"Infinity"}""")]
     public void A_well_formed_command_is_applied_and_saved(string command)
     {
         Stock stock = new();
@@ -74,6 +77,18 @@ public sealed partial class TypedStateMachineTests
         Assert.Equal("42", Apply(Copy(sum, new Sum(new Digits())), "2"));
     }
 
+    // Goal: a typed query can be finished after later commands, and is answered from the state in which it began.
+    [Fact]
+    public void A_typed_query_runs_beside_commands()
+    {
+        Sum sum = new(new Digits());
+        Apply(sum, "40");
+        Assert.Null(new StateMachineRunner(new SessionMachine(sum)).BeginQuery("2"u8.ToArray(), out Func<QueryResult>? rest));
+        Apply(sum, "1");
+        Assert.Equal("80"u8, rest!().Result!.Value.Span);
+        Assert.StartsWith("the state machine did not answer", Ask(sum, "x"), StringComparison.Ordinal);
+    }
+
     private static string Apply(IStateMachine machine, string command) => Encoding.UTF8.GetString(
         new SessionMachine(machine).Apply(new(new(1), new(1), default, default, Encoding.UTF8.GetBytes(command))).Result.Span);
 
@@ -103,6 +118,13 @@ public sealed partial class TypedStateMachineTests
         public Command[] Parts { get; init; } = [];
 
         public Dictionary<string, string>? Tags { get; set; }
+
+        public double? Price { get; set; }
+
+        public float[]? Weights { get; set; }
+
+        [JsonNumberHandling(JsonNumberHandling.AllowNamedFloatingPointLiterals)]
+        public double Limit { get; set; }
     }
 
     [JsonSerializable(typeof(Command))]
@@ -132,6 +154,12 @@ public sealed partial class TypedStateMachineTests
     private sealed class Sum(RaftSerializer serializer) : TypedStateMachine<long, long, long, long, long>(serializer, 0)
     {
         protected override long Apply(long command, in AppliedEntry entry) => State += command;
+
+        protected override Func<long> BeginQuery(long query)
+        {
+            long sum = State;
+            return () => sum * query;
+        }
     }
 
     private sealed class Digits : RaftSerializer

@@ -43,6 +43,9 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         return request;
     }
 
+    // A number such as 1e999 is read as infinity, which JSON does not have.
+    internal override void RequireWritable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
+
     internal override bool Knows(Type type) => context.GetTypeInfo(type) is not null;
 
     // Preserved references are numbered in the order in which they are written.

@@ -43,6 +43,10 @@ public abstract class RaftSerializer
     /// <typeparam name="T">The declared type of the value.</typeparam>
     internal virtual T ReadRequest<T>(ReadOnlyMemory<byte> bytes) => Read<T>(bytes);
 
+    /// <summary>Throws if a command has a value that could be read, but could not be written in an answer or a state.</summary>
+    /// <typeparam name="T">The declared type of the command.</typeparam>
+    internal virtual void RequireWritable<T>(T command) { }
+
     /// <summary>Whether values of a type can be written and read, as far as that is known in advance.</summary>
     internal virtual bool Knows(Type type) => true;
 

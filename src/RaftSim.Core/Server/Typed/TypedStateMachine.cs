@@ -43,7 +43,12 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     protected RaftSerializer Serializer { get; }
 
     /// <inheritdoc/>
-    public sealed override void ValidateCommand(ReadOnlyMemory<byte> command) => ValidateCommand(Read<TCommand>(command));
+    public sealed override void ValidateCommand(ReadOnlyMemory<byte> command)
+    {
+        TCommand typed = Read<TCommand>(command);
+        Serializer.RequireWritable(typed);
+        ValidateCommand(typed);
+    }
 
     /// <inheritdoc/>
     public sealed override int RequiredVersion(ReadOnlyMemory<byte> command) => RequiredVersion(Read<TCommand>(command));
@@ -81,6 +86,10 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     internal sealed override ulong StateShape => _shape ??= Serializer.ShapeOf<TState>();
 
+    /// <inheritdoc/>
+    public override Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) =>
+        BeginQuery(Read<TQuery>(query)) is { } answer ? result => Serializer.Write(answer(), result) : null;
+
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }
 
@@ -95,6 +104,14 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <inheritdoc cref="IStateMachine.Query"/>
     protected virtual TResult Query(TQuery query) =>
         throw new NotSupportedException($"{GetType().Name} does not support queries");
+
+    /// <summary>
+    /// Lets a query run beside commands: keeps a reference to an immutable state, and returns a function that answers from it on
+    /// another thread. The function must not use <see cref="State"/>. Default: <see langword="null"/>, which leaves the query to
+    /// <see cref="Query(TQuery)"/>.
+    /// </summary>
+    /// <param name="query">The query.</param>
+    protected virtual Func<TResult>? BeginQuery(TQuery query) => null;
 
     /// <inheritdoc/>
     protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
