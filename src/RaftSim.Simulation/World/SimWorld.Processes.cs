@@ -255,7 +255,7 @@ public sealed partial class SimWorld
     // after a crash.
     private void Fall(SimServer server, string reason)
     {
-        if (TryStopOutdated(server, reason))
+        if (TryStopOutdated(server, reason) || TryFollowError(server, reason))
         {
             return;
         }

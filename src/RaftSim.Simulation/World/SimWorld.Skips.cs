@@ -22,4 +22,16 @@ public sealed partial class SimWorld
         server.RestartAt = checked(Timeline.Now + _skipDowntime.Nanos);
         Timeline.Schedule(server.RestartAt, SimEventKind.Restart, server.Number, server.Incarnation);
     }
+
+    // A server may reach the skip's entry while its state machine is still on its way to the command. It then names the setting.
+    private bool TryFollowError(SimServer server, string reason)
+    {
+        if (Options.FatalCommand is null || reason.Split($"{server.Options.SkipSetting}=") is not [_, string rest])
+        {
+            return false;
+        }
+
+        RestartPast(server, rest.Split(", ")[0]);
+        return true;
+    }
 }
