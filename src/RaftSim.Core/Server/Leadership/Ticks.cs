@@ -21,14 +21,18 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
     /// </summary>
     public void NoteEmptyState()
     {
+        TimeSpan? wakeAt;
         try
         {
-            applier.NoteWakeAt(LogIndex.Zero, self.Machine?.WakeAt);
+            wakeAt = self.Machine?.WakeAt;
         }
         catch (Exception)
         {
             // The apply stage asks again before the first command, and reports the failure.
+            return;
         }
+
+        applier.NoteWakeAt(LogIndex.Zero, wakeAt);
     }
 
     /// <summary>Proposes a tick if one is due, on a leader that is ready. Returns whether it did.</summary>
