@@ -90,9 +90,12 @@ public sealed partial class ServerHost
             // With several callers it is faster to let requests gather until the loop takes them together.
             isAlone = _handlesAnywhere && _calls.Count == _waits && !isHeld && !isDeferred;
             ulong id = call.Id = ++_lastRequestId;
-            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld ? _inbox.TryHold(id, request, HoldMax)
-                : isDeferred ? _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax)
-                : _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone));
+            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld, isDeferred) switch
+            {
+                (true, _) => _inbox.TryHold(id, request, HoldMax),
+                (_, true) => _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax),
+                _ => _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone),
+            };
             if (!isTaken)
             {
                 return Unavailable(_isStopping ? ShuttingDown : $"{Name} is not running");

@@ -100,10 +100,10 @@ public sealed class LockServiceTests
             JsonElement command = JsonElement.Parse(done.Entry.Payload.Span);
             return JsonElement.Parse(done.Answer.Span) is { ValueKind: JsonValueKind.Object } lease
                 ? new(
-                    command.GetProperty("Name").GetString()!,
-                    command.GetProperty("Seconds").GetInt32(),
+                    command.GetProperty(nameof(Name)).GetString()!,
+                    command.GetProperty(nameof(Seconds)).GetInt32(),
                     command.TryGetProperty("Fence", out JsonElement shown) ? shown.GetUInt64() : null,
-                    lease.GetProperty("Fence").GetUInt64())
+                    lease.GetProperty(nameof(Fence)).GetUInt64())
                 : null;
         }
     }

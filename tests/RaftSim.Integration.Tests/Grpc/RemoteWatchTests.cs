@@ -138,7 +138,7 @@ public sealed class RemoteWatchTests
 
         public string Region => "global";
 
-        public Task NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
 
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
             request is not ProposeRequest && _waiting.Writer.TryWrite(request)
