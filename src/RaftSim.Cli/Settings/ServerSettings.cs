@@ -33,7 +33,12 @@ internal static class ServerSettings
     {
         foreach (Setting setting in (known ?? KnownSettings.Common).Where(one => one.Property?.DeclaringType == target.GetType()))
         {
-            setting.Property!.SetValue(target, values.Value(setting));
+            // A default that is set is not always the same as one that is left alone: see SnapshotEntries.
+            object value = values.Value(setting);
+            if (values.TextOrNull(setting) is not null || !value.Equals(setting.Property!.GetValue(target)))
+            {
+                setting.Property!.SetValue(target, value);
+            }
         }
     }
 

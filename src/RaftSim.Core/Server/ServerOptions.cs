@@ -168,15 +168,27 @@ public sealed record ServerOptions
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The number of entries applied since the last snapshot that makes another one due. At least 1; default 8,192. Not
-    /// used if the state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
+    /// The number of entries applied since the last snapshot that makes another one due. At least 1. By default 8,192, but
+    /// only once the entries are as large as the last snapshot; a value that is set applies whatever that size. Not used if the
+    /// state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
     /// </summary>
-    [Description("Number of entries after which a snapshot is taken")]
-    public ulong SnapshotEntries { get; init; } = 8_192;
+    [Description("Number of entries after which a snapshot is taken; unless set, they must also be as large as the last one")]
+    public ulong SnapshotEntries
+    {
+        get;
+        init => (field, HasSnapshotEntries) = (value, true);
+    } = 8_192;
 
-    /// <summary>The number of bytes in such entries that makes another snapshot due. At least 1; default 64 MiB.</summary>
-    [Description("Bytes of entries after which a snapshot is taken")]
-    public long SnapshotBytes { get; init; } = 64L << 20;
+    /// <summary>
+    /// The number of bytes in such entries that makes another snapshot due. At least 1. By default 64 MiB, or the size of the
+    /// last snapshot if that is larger.
+    /// </summary>
+    [Description("Bytes of entries after which a snapshot is taken; unless set, at least the size of the last one")]
+    public long SnapshotBytes
+    {
+        get;
+        init => (field, HasSnapshotBytes) = (value, true);
+    } = 64L << 20;
 
     /// <summary>The number of content bytes in each chunk of a snapshot. 64 to 4 MiB; default 256 KiB.</summary>
     [Description("Size of a snapshot chunk in bytes")]
@@ -208,6 +220,12 @@ public sealed record ServerOptions
     /// skipped only when all servers have been started with it. Default: empty.
     /// </summary>
     public string SkipCommands { get; init; } = "";
+
+    /// <summary>Whether <see cref="SnapshotEntries"/> was set.</summary>
+    internal bool HasSnapshotEntries { get; private init; }
+
+    /// <summary>Whether <see cref="SnapshotBytes"/> was set.</summary>
+    internal bool HasSnapshotBytes { get; private init; }
 
     /// <summary>What the operator calls <see cref="SkipCommands"/>, with its configuration section.</summary>
     internal string SkipSetting { get; init; } = nameof(SkipCommands);

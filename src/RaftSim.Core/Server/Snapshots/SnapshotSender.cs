@@ -6,18 +6,13 @@ namespace RaftSim.Server;
 /// Sends chunks of the stored snapshot to servers that ask for them. It keeps no state about a transfer, and never sends more
 /// than was asked for.
 /// </summary>
-internal sealed class SnapshotSender(ThisServer self, Identities identities, ServerOutbox outbox, SnapshotStore store)
+internal sealed class SnapshotSender(
+    ThisServer self, Identities identities, ServerOutbox outbox, SnapshotStore store, SnapshotSchedule schedule)
 {
     // How many chunks may be read for other servers at a time. Further requests are not answered, and the servers ask again.
     private const int ServingMax = 64;
 
     private readonly SortedDictionary<ulong, (Envelope Asker, SnapshotChunk Answer)> _serving = [];
-
-    /// <summary>Until when another server is expected to ask for more of the stored snapshot.</summary>
-    public MonoTime ServedUntil { get; private set; }
-
-    // How long the server that has the snapshot waits for another request.
-    private Duration Patience => self.Options.ElectionTimeout * 10;
 
     /// <summary>Begins to read a chunk that another server asks for.</summary>
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
@@ -31,7 +26,7 @@ internal sealed class SnapshotSender(ThisServer self, Identities identities, Ser
             return;
         }
 
-        ServedUntil = now + Patience;
+        schedule.NoteRequest(envelope.From, now);
         if (_serving.Count < ServingMax && request.Chunk < store.CurrentChunks)
         {
             ulong tag = identities.NextNumber();

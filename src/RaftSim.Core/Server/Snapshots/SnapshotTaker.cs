@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// captured between two commands, then read and written chunk by chunk while the server continues its work.
 /// </summary>
 internal sealed class SnapshotTaker(
-    ThisServer self, Reporter events, Identities identities, Applier applier, IApplyStage apply, SnapshotStore store)
+    ThisServer self, Reporter events, Identities identities, Applier applier, IApplyStage apply, SnapshotStore store,
+    SnapshotSchedule schedule)
 {
     // The pause after a failed attempt, so that a full disk is not tried again at every command.
     private static readonly Duration _retry = Duration.Seconds(10);
@@ -18,13 +19,19 @@ internal sealed class SnapshotTaker(
     private int _restoresSaved;
     private MonoTime _notBefore;
 
+    // The bytes of the log that attempts after this snapshot were to cover. They still count if the attempts have failed.
+    private (LogIndex Snapshot, long Bytes) _attempted;
+
     public bool IsTaking => _taking is not null;
 
-    // After an operator's restore, the log contains the whole state once more, and so does the memory.
+    // After an operator's restore, the log contains the whole state once more.
     private bool IsWanted => _isDamaged || applier.Restores.Completed != _restoresSaved;
 
+    private long UnsavedBytes =>
+        applier.BytesSinceSnapshot + (_attempted.Snapshot == self.Raft.SnapshotEnd.Index ? _attempted.Bytes : 0);
+
     /// <summary>Begins a snapshot if enough has been committed since the last one.</summary>
-    public void BeginIfDue(MonoTime servedUntil, MonoTime now)
+    public void BeginIfDue(MonoTime now)
     {
         LogIndex last = self.Raft.SnapshotEnd.Index;
         if (_takesNone || _taking is not null || applier.IsAdopting || applier.Gate.IsHolding
@@ -33,15 +40,7 @@ internal sealed class SnapshotTaker(
             return;
         }
 
-        ulong entries = applier.Submitted - last;
-        bool isDue = IsWanted || entries >= self.Options.SnapshotEntries
-            || applier.BytesSinceSnapshot >= self.Options.SnapshotBytes;
-
-        // While another server fetches the current snapshot, it is kept, within bounds: a slow server would otherwise
-        // never get a complete one. A damaged snapshot is of no use, so it is replaced.
-        bool isHeld = !IsWanted && now < servedUntil && entries / 4 < self.Options.SnapshotEntries
-            && applier.BytesSinceSnapshot / 4 < self.Options.SnapshotBytes;
-        if (isDue && !isHeld)
+        if (IsWanted || schedule.IsDue(applier.Submitted - last, UnsavedBytes, now))
         {
             Begin();
         }
@@ -112,6 +111,7 @@ internal sealed class SnapshotTaker(
             handle,
             new StoredSnapshot(id, self.Cluster, handle.Last, self.Options.SnapshotChunkBytes),
             applier.CaptureManifest(handle));
+        _attempted = (self.Raft.SnapshotEnd.Index, UnsavedBytes);
         applier.NoteSnapshotBegun();
         apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, applier.Submitted));
     }

@@ -26,10 +26,11 @@ internal sealed class Snapshots
         _shutdown = shutdown;
         _log = log;
         _store = new SnapshotStore(disk);
-        _taker = new SnapshotTaker(self, events, identities, applier, apply, _store);
+        SnapshotSchedule schedule = new(self, _store);
+        _taker = new SnapshotTaker(self, events, identities, applier, apply, _store, schedule);
         _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store);
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
-        Sender = new SnapshotSender(self, identities, outbox, _store);
+        Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
         Copies = new StateCopies(self, identities, callers, applier, apply);
     }
 
@@ -60,7 +61,7 @@ internal sealed class Snapshots
         Copies.Expire(now);
         if (!_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring)
         {
-            _taker.BeginIfDue(Sender.ServedUntil, now);
+            _taker.BeginIfDue(now);
         }
     }
 

@@ -1,0 +1,74 @@
+using RaftSim.Raft;
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Decides when the log is long enough for another snapshot. By default it must be as large as the last snapshot, so that
+/// snapshots cost about what the log does (dissertation §5.1.2).
+/// </summary>
+internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
+{
+    // How many times the usual bytes the log may grow while it is kept for another server.
+    private const int PostponedTimesMax = 4;
+
+    // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
+    private const ulong OtherEngineEntriesMax = 250_000;
+
+    // The servers that have asked for the stored snapshot, and are not known to have caught up since.
+    private readonly List<ServerId> _fetchers = [];
+    private MonoTime _servedUntil;
+    private MonoTime _reviewAt;
+    private LogIndex? _commitAtReview;
+
+    // How long another server may be silent before nothing is kept for it.
+    private Duration Patience => self.Options.ElectionTimeout * 10;
+
+    // The last chunk may be almost empty, so it does not count.
+    private long StoredBytes =>
+        store.Current is { } stored ? (long)(Math.Max(store.CurrentChunks, 1) - 1) * stored.ChunkBytes : 0;
+
+    /// <summary>Whether to take a snapshot, given the entries since the last one and their bytes.</summary>
+    public bool IsDue(ulong entries, long bytes, MonoTime now)
+    {
+        ServerOptions options = self.Options;
+        bool isWorthIt = bytes >= StoredBytes || (self.HasOtherEngine && entries >= OtherEngineEntriesMax);
+        bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthIt))
+            || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
+        return isDue && (bytes / PostponedTimesMax >= Math.Max(options.SnapshotBytes, StoredBytes) || !IsAnyCatchingUp(now));
+    }
+
+    /// <summary>Records that a server has asked for a chunk of the stored snapshot.</summary>
+    public void NoteRequest(ServerId from, MonoTime now)
+    {
+        (_servedUntil, _commitAtReview) = (now + Patience, null);
+        if (!_fetchers.Contains(from))
+        {
+            _fetchers.Add(from);
+        }
+    }
+
+    // A server needs the snapshot while it fetches it, and the log after it until it has loaded the snapshot and received that
+    // log. Another snapshot would drop both, and the server would have to start again.
+    private bool IsAnyCatchingUp(MonoTime now)
+    {
+        if (now < _servedUntil)
+        {
+            return true;
+        }
+
+        if (_fetchers.Count > 0 && now >= _reviewAt)
+        {
+            DropCaughtUp(_commitAtReview ?? self.Raft.Commit, now);
+            (_reviewAt, _commitAtReview) = (now + self.Options.ElectionTimeout, self.Raft.Commit);
+        }
+
+        return _fetchers.Count > 0;
+    }
+
+    private void DropCaughtUp(LogIndex goal, MonoTime now)
+    {
+        IReadOnlyList<ProgressStatus> all = self.Raft.GetProgress();
+        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < goal && p.LastContact + Patience > now));
+    }
+}
