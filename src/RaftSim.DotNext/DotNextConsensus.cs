@@ -30,6 +30,9 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     private LogIndex _applied;
     private LogPosition _snapshot;
 
+    // The configuration before the entries that were handed out last.
+    private (LogIndex Index, ReadOnlyMemory<byte> Payload) _settledBefore;
+
     /// <summary>Starts from the state that the server has on disk.</summary>
     public DotNextConsensus(ConsensusStart start, EngineServices services, DotNextEngine engine)
     {
@@ -131,6 +134,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         // These come before the committed entries are taken, so that those include everything that they have waited for.
         ulong[] reads = _leadership?.TakeReads(_node!.ConfirmReadAsync) ?? [];
         NoteReplay();
+        _settledBefore = (_settledIndex, _settled.Payload);
         _node?.Entries.TakeTo(_committed);
         foreach (LogEntry entry in _committed)
         {
@@ -164,12 +168,17 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <inheritdoc/>
     public SnapshotHandle DescribeSnapshot(LogIndex index)
     {
-        Invariant.Require(index == _handedOut, "a snapshot must cover all entries that were handed out");
-        return new SnapshotHandle(
-            new LogPosition(index, _handedOutTerm),
-            _settledIndex,
-            _settled.Payload,
-            Length: 0);
+        if (index == _handedOut)
+        {
+            return new SnapshotHandle(new LogPosition(index, _handedOutTerm), _settledIndex, _settled.Payload, Length: 0);
+        }
+
+        int last = _committed.FindIndex(entry => entry.Index == index);
+        Invariant.Require(last >= 0, "a snapshot must end among the entries that were handed out last");
+        int change = _committed.FindLastIndex(last, static entry => entry.Kind == EntryKind.Configuration);
+        (LogIndex at, ReadOnlyMemory<byte> configuration) =
+            change < 0 ? _settledBefore : (_committed[change].Index, _committed[change].Payload);
+        return new SnapshotHandle(new LogPosition(index, _committed[last].Term), at, configuration, Length: 0);
     }
 
     /// <inheritdoc/>

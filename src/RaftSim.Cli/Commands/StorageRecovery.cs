@@ -44,13 +44,13 @@ internal static class StorageRecovery
         // From here on no other process can change the folder, so the recovery is written to the same state that it was
         // planned for.
         using DataFolder folder = DataFolder.OpenToAppend(log.Folder);
-        (LogReading reading, _) = log.Read(folder);
+        (LogReading reading, LogContents contents) = log.Read(folder);
         Prng prng = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         MembershipRecovery plan =
             MembershipRecovery.Plan(reading, [.. listed.Select(peer => peer.Address)], prng, out string problem)
             ?? throw Wrong(peers, problem);
         Explain(plan, listed, log.Folder, terminal.Out);
-        foreach (string note in StorageVerification.Notes(reading))
+        foreach (string note in StorageVerification.Notes(reading, contents))
         {
             terminal.Out.WriteLine($"note: {note}");
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Server;
 using RaftSim.Storage;
 
 namespace RaftSim.Cli.Commands;
@@ -12,9 +13,9 @@ internal static class StorageVerification
     public static int Run(StoredLog log, Terminal terminal)
     {
         long startedAt = terminal.Time.GetTimestamp();
-        (LogReading reading, _) = log.Read();
+        (LogReading reading, LogContents contents) = log.Read();
         TimeSpan took = terminal.Time.GetElapsedTime(startedAt);
-        foreach (string note in Notes(reading))
+        foreach (string note in Notes(reading, contents))
         {
             terminal.Out.WriteLine($"note: {note}");
         }
@@ -32,10 +33,17 @@ internal static class StorageVerification
     }
 
     /// <summary>
-    /// Describes everything in a folder that a server repairs automatically at its start, without losing anything.
+    /// Describes everything in a folder that a server repairs automatically at its start, without losing anything, and what
+    /// only the server can check.
     /// </summary>
-    public static IEnumerable<string> Notes(LogReading reading)
+    public static IEnumerable<string> Notes(LogReading reading, LogContents contents)
     {
+        if (contents.HasStateOnDisk && reading.Snapshot is { } stub)
+        {
+            yield return $"{stub.File}: it is a stub, because the state machine keeps the state on disk; only the server can "
+                + $"check that this state reaches index {stub.Snapshot.Last.Index}";
+        }
+
         foreach (LogSegment segment in reading.Segments)
         {
             if (segment.Rest > 0)

@@ -16,7 +16,7 @@ internal static class StoredLogText
         PrintConfiguration(view, output);
         PrintAutopilot(view.Contents.State, output);
         PrintSegments(view.Reading, output);
-        foreach (string note in StorageVerification.Notes(view.Reading))
+        foreach (string note in StorageVerification.Notes(view.Reading, view.Contents))
         {
             output.WriteLine($"note: {note}");
         }

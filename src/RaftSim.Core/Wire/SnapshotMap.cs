@@ -15,6 +15,9 @@ internal static class SnapshotMap
     // The same format. Releases that know no versions of state machines must not open a state that requires one.
     private const uint VersionedContent = 2;
 
+    // Nothing follows the manifest.
+    private const uint NoContent = 3;
+
     // An encoded record has its own tag and length, a name and two indexes.
     private const int RecordBytesMin = 8;
 
@@ -92,7 +95,7 @@ internal static class SnapshotMap
             AutopilotCreateIndex = manifest.CreateIndex.Value,
             AutopilotModifyIndex = manifest.ModifyIndex.Value,
             ClusterTime = manifest.ClusterTime.Nanos,
-            Content = manifest.UsedVersion > 0 ? VersionedContent : Content,
+            Content = manifest.IsStub ? NoContent : manifest.UsedVersion > 0 ? VersionedContent : Content,
             UsedVersion = (uint)manifest.UsedVersion,
             Skips = Skip.Join(manifest.Skips),
             Records = { manifest.Records.Select(RecordMap.To) },
@@ -112,7 +115,7 @@ internal static class SnapshotMap
             // Only their bytes limit the number of records.
             Proto.SnapshotManifest manifest = EnvelopeWire.Parse(
                 Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
-            if (manifest.Content != (manifest.UsedVersion > 0 ? VersionedContent : Content))
+            if (manifest.Content != NoContent && manifest.Content != (manifest.UsedVersion > 0 ? VersionedContent : Content))
             {
                 throw new WireFormatException($"its content is of kind {manifest.Content}, but this program supports {Content}");
             }
@@ -131,6 +134,7 @@ internal static class SnapshotMap
                 Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
                 Skips = SkipMap.All(manifest.Skips),
+                IsStub = manifest.Content == NoContent,
                 IndexShift = manifest.IndexShift,
             };
         }

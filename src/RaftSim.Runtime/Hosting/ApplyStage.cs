@@ -47,6 +47,12 @@ internal sealed class ApplyStage : IApplyStage
         init => _runner.SkipSetting = value;
     }
 
+    /// <summary>The folder of a state on disk.</summary>
+    public string Folder
+    {
+        init => (_runner.Folder, _runner.SyncFolder) = (value, FileSync.SyncFolder);
+    }
+
     /// <summary>Records durations.</summary>
     public ServerMetrics? Metrics { get; init; }
 

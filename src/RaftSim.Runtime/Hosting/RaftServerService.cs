@@ -121,7 +121,7 @@ public static class RaftServerExtensions
         services.AddSingleton<IValidateOptions<RaftServerOptions>, RaftServerOptionsValidator>();
         services.AddSingleton(provider => new ServerHost(
             provider.GetRequiredService<IOptions<RaftServerOptions>>().Value,
-            provider.GetService<IStateMachine>(),
+            provider.GetService<IStateMachine>() ?? provider.GetService<IDiskStateMachine>(),
             provider.GetService<TimeProvider>(),
             provider.GetService<ILoggerFactory>(),
             provider.GetService<IMeterFactory>()));

@@ -251,6 +251,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         {
             Metrics = _metrics,
             SkipSetting = _options.SkipSetting,
+            Folder = _stateMachine is IDiskStateMachine ? _parts.CreateStateFolder() : "",
             Posted = _options.Engine is null ? HandleHere : null,
             DeferMax = MayGather ? HoldMax : null,
         };

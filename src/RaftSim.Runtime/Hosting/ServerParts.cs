@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// <summary>How a server gets its transport and its folders.</summary>
 /// <param name="OpenTransport">Creates a listening transport and returns the address at which others reach it.</param>
 /// <param name="OpenDisk">Opens the data folder, given the callback for completions.</param>
-/// <param name="EngineFolder">Returns the folder in which an engine gets its own folder.</param>
+/// <param name="EngineFolder">Returns the folder in which an engine and a state on disk get their own folders.</param>
 internal sealed record ServerParts(
     Func<Action<Envelope>, (ITransport Transport, ServerAddress Address)> OpenTransport,
     Func<Action<DiskCompletion>, IDisk> OpenDisk,
@@ -18,6 +18,14 @@ internal sealed record ServerParts(
 
     /// <summary>The link that can cut the server off; <see langword="null"/> if nothing can.</summary>
     public ServerLink? Link { get; init; }
+
+    /// <summary>Creates the folder of a state on disk if it does not exist, and returns its path.</summary>
+    public string CreateStateFolder()
+    {
+        string folder = Path.GetFullPath(Path.Combine(EngineFolder(), "state"));
+        PrivateFiles.CreateFolder(folder);
+        return folder;
+    }
 
     /// <summary>Returns the parts that the options describe.</summary>
     public static ServerParts Of(RaftServerOptions options, ILoggerFactory? loggers)

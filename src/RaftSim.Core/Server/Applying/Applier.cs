@@ -62,6 +62,9 @@ internal sealed class Applier
     /// <summary>The bytes of the entries since the last snapshot was begun or installed.</summary>
     public long BytesSinceSnapshot { get; private set; }
 
+    /// <summary>The bytes of all entries since the start.</summary>
+    public long BytesCommitted { get; private set; }
+
     /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
     public bool IsAdopting => _adopting is not null;
 
@@ -146,6 +149,11 @@ internal sealed class Applier
     public SnapshotManifest CaptureManifest(SnapshotHandle handle) =>
         _replicated.CaptureManifest(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
 
+    /// <summary>Describes the state after <see cref="Submitted"/>; <see langword="null"/> if it is not on disk.</summary>
+    public StateCheckpoint? DescribeCheckpoint() => _self.HasStateOnDisk && _self.Raft.DescribeSnapshot(Submitted) is var handle
+        ? new(_self.Disk, _self.Cluster, handle.Last, CaptureManifest(handle))
+        : null;
+
     /// <summary>Notes when the state machine wanted to be woken after an index, unless a later wish is known.</summary>
     public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
 
@@ -192,6 +200,7 @@ internal sealed class Applier
     private void Commit(in LogEntry entry)
     {
         Submitted = entry.Index;
+        BytesCommitted += entry.Payload.Length;
         _lostWrites.NoteCommittedTerm(entry.Term);
         DropRestoreBefore(entry.Term, entry.Index.Previous);
         BytesSinceSnapshot += entry.Payload.Length;
@@ -280,8 +289,9 @@ internal sealed class Applier
     private void HandOver(in AppliedEntry entry, PendingRequest? pending)
     {
         _forStateMachine.Add(entry);
-        if (entry.Restore is { Verb: RestoreVerb.Commit })
+        if (entry.Restore is { Verb: RestoreVerb.Commit } commit)
         {
+            _forStateMachine[^1] = entry with { Restore = commit with { Checkpoint = DescribeCheckpoint() } };
             Events.NoteReplacement(entry.Index, entry.IndexShift);
         }
 

@@ -123,6 +123,12 @@ public enum SnapshotOpKind : byte
     /// until its release.
     /// </summary>
     CaptureCopy,
+
+    /// <summary>Opens a state on disk. It comes before all other steps.</summary>
+    Open,
+
+    /// <summary>Persists a state on disk, and reports how far it is durable.</summary>
+    Persist,
 }
 
 /// <summary>One step of taking or restoring a snapshot of the user's state machine.</summary>
@@ -134,8 +140,14 @@ public enum SnapshotOpKind : byte
 public readonly record struct SnapshotOp(
     ulong Number, SnapshotOpKind Kind, LogIndex Through = default, Memory<byte> Buffer = default)
 {
-    /// <summary>For CommitRestore: the checksum that the snapshot has kept, if any.</summary>
-    internal RunningChecksum? Checksum { get; init; }
+    /// <summary>
+    /// For CommitRestore: describes the snapshot. For Persist: describes the state; <see langword="null"/> to ask only how far
+    /// it is durable.
+    /// </summary>
+    internal StateCheckpoint? Checkpoint { get; init; }
+
+    /// <summary>For CommitRestore: why the state is replaced.</summary>
+    internal RestoreReason Reason { get; init; }
 
     /// <summary>
     /// Fills the buffer from a state, as Read requires. Returns the number of bytes, which is lower than the size of
@@ -159,7 +171,8 @@ public readonly record struct SnapshotOp(
 /// <summary>The result of a step.</summary>
 /// <param name="Kind">The step.</param>
 /// <param name="Length">
-/// For Read: the number of bytes read. For Capture: -1 if the state machine does not support snapshots.
+/// For Read: the number of bytes read. For Capture: -1 if the state machine does not support snapshots. For Persist: the size of
+/// the checkpoint.
 /// </param>
 /// <param name="Error">The human-readable reason for a failure; empty on success.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -171,6 +184,12 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
     /// <summary>For Capture: the checksum that belongs to the captured state.</summary>
     internal RunningChecksum Checksum { get; init; }
 
-    /// <summary>For CommitRestore: the <see cref="IStateMachine.WakeAt"/> of the restored state.</summary>
+    /// <summary>For CommitRestore and Open: the <see cref="IStateMachine.WakeAt"/> of the state.</summary>
     internal TimeSpan? WakeAt { get; init; }
+
+    /// <summary>For Open: the checkpoint of the state; <see langword="null"/> for a new state.</summary>
+    internal StateCheckpoint? Checkpoint { get; init; }
+
+    /// <summary>For Persist: the latest index that is durable, as the state machine counts.</summary>
+    internal LogIndex Durable { get; init; }
 }

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 /// <summary>
 /// The user's own replicated state machine. One thread at a time calls it, in log order and once for each command.
 /// After a restart, a new instance is restored from the latest snapshot, and the log after that snapshot is applied
-/// again. The state machine must be deterministic: what it does may depend only on its state and the entry.
+/// again; an <see cref="IDiskStateMachine"/> avoids that. The state machine must be deterministic: what it does may depend only
+/// on its state and the entry.
 /// </summary>
 public interface IStateMachine
 {
@@ -89,6 +90,14 @@ public interface IStateMachine
     /// committed. Default: throws <see cref="NotSupportedException"/>.
     /// </summary>
     ISnapshotSink BeginRestore() => throw new NotSupportedException($"{GetType().Name} cannot restore snapshots");
+
+    /// <summary>
+    /// Called right after a restore has replaced the state, for example to rebuild a cache. It must not change the replicated
+    /// state, because servers restore at different times. An exception stops the server.
+    /// </summary>
+    /// <param name="index">The last index that the new state includes, as <see cref="AppliedEntry.Index"/> counts.</param>
+    /// <param name="reason">Why the state was replaced.</param>
+    void Restored(LogIndex index, RestoreReason reason) { }
 }
 
 /// <summary>

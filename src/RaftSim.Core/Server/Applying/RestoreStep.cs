@@ -32,4 +32,7 @@ public sealed record RestoreStep(RestoreVerb Verb, LogIndex Restore = default, u
     /// continue above it, even in a new cluster.
     /// </summary>
     public LogIndex SavedIndex { get; init; }
+
+    /// <summary>In the commit that a state on disk receives: describes the new state. It is not part of the log.</summary>
+    internal StateCheckpoint? Checkpoint { get; init; }
 }

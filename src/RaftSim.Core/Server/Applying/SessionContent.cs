@@ -86,10 +86,21 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
         inner.Verify();
     }
 
-    public void Commit()
+    public void Commit() => Commit(null, null);
+
+    /// <summary>Commits the state; one on disk together with its checkpoint.</summary>
+    public void Commit(DiskMachine? disk, StateCheckpoint? checkpoint)
     {
         Verify();
-        inner.Commit();
+        if (disk is not null && checkpoint is not null)
+        {
+            disk.Commit((IDiskSnapshotSink)inner, checkpoint, table is null ? null : _sessions);
+        }
+        else
+        {
+            inner.Commit();
+        }
+
         table?.Restore(_sessions);
         committed?.Invoke();
     }

@@ -16,7 +16,7 @@ public sealed class SessionMachine(IStateMachine machine)
     private readonly EventCollector _events = new();
 
     // An operator's restore through the log, and why this state machine cannot accept it.
-    private ISnapshotSink? _restoring;
+    private SessionSink? _restoring;
     private string? _restoreProblem;
     private (bool IsKnown, TimeSpan? Time) _wakeAt;
 
@@ -24,6 +24,9 @@ public sealed class SessionMachine(IStateMachine machine)
     public IStateMachine Inner { get; } = machine;
 
     internal Checksummer Checksums { get; } = new(machine);
+
+    /// <summary>Stores the state, if it is on disk; otherwise <see langword="null"/>.</summary>
+    internal DiskMachine? Disk => field ??= Inner is IDiskStateMachine disk ? new(disk, _sessions, Checksums) : null;
 
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
@@ -43,6 +46,11 @@ public sealed class SessionMachine(IStateMachine machine)
     public ApplyResult Apply(in AppliedEntry entry)
     {
         Checksums.BeforeApply(entry);
+        if (entry.Skips is { } skips)
+        {
+            Disk?.NoteSkips(skips);
+        }
+
         ApplyResult result = Carry(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
         Checksums.AfterApply(entry, result);
         return result;
@@ -101,7 +109,9 @@ public sealed class SessionMachine(IStateMachine machine)
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
     /// </summary>
     public ISnapshotSource? Capture() =>
-        Inner.Capture() is { } source ? new SessionSource(_sessions.Capture(), source) : null;
+        (Inner is IDiskStateMachine disk ? disk.Capture() : Inner.Capture()) is { } source
+            ? new SessionSource(_sessions.Capture(), source)
+            : null;
 
     /// <summary>Begins to restore a captured state.</summary>
     public ISnapshotSink BeginRestore() => BeginRestore(_sessions);
@@ -125,7 +135,16 @@ public sealed class SessionMachine(IStateMachine machine)
         return taken;
     }
 
-    private SessionSink BeginRestore(SessionTable? sessions) => new(sessions, Inner.BeginRestore(), NoteChange);
+    /// <summary>Commits a snapshot that <see cref="BeginRestore()"/> has received.</summary>
+    internal void Commit(ISnapshotSink sink, in SnapshotOp op)
+    {
+        ((SessionSink)sink).Commit(Disk, op.Checkpoint);
+        Checksums.Replace(op.Checkpoint?.Manifest.Checksum ?? RunningChecksum.NotBegun(op.Through));
+        Inner.Restored(op.Checkpoint?.ShownIndex ?? op.Through, op.Reason);
+    }
+
+    private SessionSink BeginRestore(SessionTable? sessions) =>
+        new(sessions, Inner is IDiskStateMachine disk ? disk.BeginRestore() : Inner.BeginRestore(), NoteChange);
 
     // Client sessions stay as they are. They refer to entries of the current log, so a repeated command is still not
     // applied twice.
@@ -152,8 +171,9 @@ public sealed class SessionMachine(IStateMachine machine)
             case RestoreVerb.Commit:
                 Invariant.Require(
                     _restoreProblem is null && _restoring is not null, _restoreProblem ?? "a restore must be in progress");
-                _restoring.Commit();
+                _restoring.Commit(Disk, entry.Restore!.Checkpoint);
                 TakeRestore()!.Dispose();
+                Inner.Restored(entry.Index + entry.IndexShift, RestoreReason.Operator);
                 break;
             case RestoreVerb.Write or RestoreVerb.Verify when _restoreProblem is not null:
                 return RefuseRestore(entry.Index, _restoreProblem);

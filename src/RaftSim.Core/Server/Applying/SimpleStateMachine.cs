@@ -59,6 +59,9 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <inheritdoc/>
     public virtual ulong? GetStateChecksum() => null;
 
+    /// <inheritdoc/>
+    public virtual void Restored(LogIndex index, RestoreReason reason) { }
+
     /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>
     internal virtual ulong StateShape => 0;
 

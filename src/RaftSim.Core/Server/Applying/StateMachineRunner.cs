@@ -27,6 +27,12 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     /// <inheritdoc cref="ServerOptions.SkipSetting"/>
     internal string SkipSetting { get; set; } = nameof(ServerOptions.SkipCommands);
 
+    /// <summary>The folder of a state on disk.</summary>
+    internal string Folder { get; set; } = "";
+
+    /// <summary>Makes the names in that folder durable.</summary>
+    internal Action<string>? SyncFolder { get; set; }
+
     /// <summary>
     /// Applies one committed entry. Throws <see cref="InvariantException"/> if the state machine throws: its state is
     /// then unknown, so the server must stop.
@@ -94,8 +100,8 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     /// <summary>
     /// Carries out a step of taking or restoring a snapshot. Returns the result to report with
     /// <see cref="ServerInput.SnapshotStep"/>, including errors of the state machine; <see langword="null"/> for the
-    /// steps that are not reported. Throws <see cref="InvariantException"/> if the state machine fails in one of those;
-    /// the server must then stop.
+    /// steps that are not reported. Throws <see cref="InvariantException"/> if the state machine fails in one of those, or
+    /// while it changes a state on disk; the server must then stop.
     /// </summary>
     public SnapshotOpResult? CarryOut(in SnapshotOp op)
     {
@@ -119,6 +125,12 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         {
             return Step(op);
         }
+        catch (Exception e) when (IsFailure(e) && machine.Disk is not null
+            && op.Kind is SnapshotOpKind.Persist or SnapshotOpKind.CommitRestore)
+        {
+            // Nothing that is queued may follow, because it could store the state that is left.
+            throw new InvariantException($"the state machine failed to store its state of index {op.Through}: {e.Message}", e);
+        }
         catch (Exception e) when (IsFailure(e))
         {
             return new SnapshotOpResult(op.Kind, 0, $"the state machine failed: {e.Message}");
@@ -126,10 +138,22 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     /// <summary>
-    /// Releases captured states and abandons a restore, if there are any, before the runner is discarded. Throws
+    /// Releases captured states, abandons a restore and closes a state on disk before the runner is discarded. Throws
     /// <see cref="InvariantException"/> if the state machine fails to do so.
     /// </summary>
     public void Close()
+    {
+        try
+        {
+            ReleaseSnapshots();
+        }
+        finally
+        {
+            Release(machine.Disk?.TakeOpened(), "close its state");
+        }
+    }
+
+    private void ReleaseSnapshots()
     {
         try
         {
@@ -203,11 +227,14 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             case SnapshotOpKind.CommitRestore:
                 using (ISnapshotSink sink = TakeSink()!)
                 {
-                    sink.Commit();
+                    machine.Commit(sink, op);
                 }
 
-                machine.Checksums.Replace(op.Checksum ?? RunningChecksum.NotBegun(op.Through));
                 return new SnapshotOpResult(op.Kind) { WakeAt = machine.WakeAt };
+            case SnapshotOpKind.Open:
+                return machine.Disk!.Open(Folder, SyncFolder) with { WakeAt = machine.WakeAt };
+            case SnapshotOpKind.Persist:
+                return machine.Disk!.Persist(op.Checkpoint);
             default:
                 throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a snapshot step");
         }
@@ -242,7 +269,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         return sink;
     }
 
-    private void Release(IDisposable? held)
+    private void Release(IDisposable? held, string what = "release a snapshot")
     {
         try
         {
@@ -250,7 +277,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed to release a snapshot: {e.Message}", e);
+            throw new InvariantException($"the state machine failed to {what}: {e.Message}", e);
         }
     }
 }

@@ -18,6 +18,11 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
     /// <summary>Whether a stop was requested, and the server can be stopped now.</summary>
     public bool IsReady => _stopBy != MonoTime.Never && (_isFinished || self.IsFailed);
 
+    public bool IsStopping => _stopBy != MonoTime.Never;
+
+    /// <summary>Whether the stop waits for a state on disk to be persisted.</summary>
+    public bool IsSaving { get; set; }
+
     public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopBy;
 
     /// <summary>Stops the server at once, because it cannot continue. The text says why.</summary>
@@ -63,7 +68,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
             return false;
         }
 
-        _isFinished |= !self.HasConsensus || now >= _stopBy || !IsWorthWaiting(self.Raft);
+        _isFinished |= !self.HasConsensus || now >= _stopBy || !(IsSaving || IsWorthWaiting(self.Raft));
         return true;
     }
 

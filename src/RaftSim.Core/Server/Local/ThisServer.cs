@@ -17,6 +17,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IApplyStage.Machine"/>
     public IStateMachine? Machine { get; init; }
 
+    public bool HasStateOnDisk => Machine is IDiskStateMachine;
+
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 

@@ -62,6 +62,9 @@ public sealed class LogContents
     /// </summary>
     public bool IsLogReplaced { get; private set; }
 
+    /// <summary>Whether the snapshot is a stub, because the state machine keeps the state on disk.</summary>
+    public bool HasStateOnDisk { get; private set; }
+
     /// <summary>
     /// Applies everything that was read, from the log and the snapshot before it. Throws
     /// <see cref="InvariantException"/> if the cluster's part of the snapshot cannot be read.
@@ -77,6 +80,7 @@ public sealed class LogContents
         {
             SnapshotManifest manifest = SnapshotMap.Decode(stored.Manifest);
             contents.State.Restore(manifest);
+            contents.HasStateOnDisk = manifest.IsStub;
             contents.Configuration = WireCodec.Configurations.Decode(manifest.Configuration);
             contents.ConfigurationIndex = manifest.ConfigurationIndex;
             snapshot = stored.Snapshot.Last;

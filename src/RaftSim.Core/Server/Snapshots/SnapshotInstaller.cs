@@ -3,12 +3,22 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
-/// <summary>Restores the state from the stored snapshot: at the start, and after one was fetched (dissertation §5.2).</summary>
+/// <summary>
+/// Restores the state from the stored snapshot: at the start, unless a state on disk reaches as far, and after one was fetched
+/// (dissertation §5.2).
+/// </summary>
 internal sealed class SnapshotInstaller(
     ThisServer self, Reporter events, Identities identities, Shutdown shutdown, Applier applier, IApplyStage apply,
-    SnapshotStore store)
+    SnapshotStore store, Checkpoints checkpoints)
 {
+    private const string Remedy = "put the state back, or empty the data folder so that this server joins as a new one";
+
     private SnapshotRestore? _restore;
+
+    // The step that opens a state on disk, the start of the log, and the last entry that this state includes.
+    private ulong _opening;
+    private LogIndex _logStart;
+    private LogIndex _onDisk;
 
     // The number of the restore that the apply stage is about to commit; 0 for none.
     private ulong _committing;
@@ -22,21 +32,21 @@ internal sealed class SnapshotInstaller(
     /// <summary>The snapshot that was restored at the start; <see langword="null"/> for none.</summary>
     public SnapshotHandle? Recovered { get; private set; }
 
-    /// <summary>At the start: restores the stored snapshot, which must contain everything up to the start of the log.</summary>
+    /// <summary>The cluster of that snapshot.</summary>
+    public ClusterId RecoveredCluster { get; private set; }
+
+    /// <summary>At the start: finds a state that contains everything up to the start of the log.</summary>
     public void Recover(LogIndex logStart)
     {
-        LogIndex last = store.Current?.Last.Index ?? LogIndex.Zero;
-        if (logStart > last)
+        _logStart = logStart;
+        if (self.HasStateOnDisk)
         {
-            shutdown.Fail(RecoveredState.MissingBefore(logStart, last));
-        }
-        else if (store.Current is null)
-        {
-            IsRecovered = true;
+            _opening = identities.NextNumber();
+            apply.Submit(new SnapshotOp(_opening, SnapshotOpKind.Open));
         }
         else
         {
-            Begin();
+            RecoverFromStore();
         }
     }
 
@@ -56,7 +66,11 @@ internal sealed class SnapshotInstaller(
         SnapshotRestore restore = _restore!;
         restore.IsAtEnd = isLast;
         ReadOnlyMemory<byte> content = restore.Take(chunk[SnapshotFormat.ChunkHeaderBytes..]);
-        if (restore.Manifest?.UsedVersion > self.CodeVersion)
+        if (restore.Manifest is { IsStub: true })
+        {
+            FailForWantOfState(restore.Snapshot.Last.Index);
+        }
+        else if (restore.Manifest?.UsedVersion > self.CodeVersion)
         {
             applier.State.Use(restore.Manifest.UsedVersion);
             shutdown.Fail(applier.Outdated!);
@@ -79,13 +93,81 @@ internal sealed class SnapshotInstaller(
     /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
-        if (number != _committing && number != _restore?.Number)
+        if (number == _opening)
+        {
+            HandleOpened(result);
+        }
+        else if (number == _committing || number == _restore?.Number)
+        {
+            HandleStep(result, now);
+        }
+        else
         {
             return false;
         }
 
-        HandleStep(result, now);
         return true;
+    }
+
+    // The newer of the state on disk and the stored snapshot counts.
+    private void HandleOpened(SnapshotOpResult result)
+    {
+        StateCheckpoint? checkpoint = result.Checkpoint;
+        _onDisk = checkpoint?.Last.Index ?? LogIndex.Zero;
+        if (result.Error.Length > 0)
+        {
+            shutdown.Fail($"the state on disk cannot be opened: {result.Error}");
+        }
+        else if (checkpoint is not null && checkpoint.Disk != self.Disk)
+        {
+            shutdown.Fail($"the state on disk belongs to another data folder, disk {checkpoint.Disk}, but the log to disk "
+                + $"{self.Disk}: delete both, so that this server joins as a new one");
+        }
+        else if (checkpoint is null || _onDisk < store.Current?.Last.Index || _onDisk < _logStart)
+        {
+            RecoverFromStore();
+        }
+        else
+        {
+            applier.Recover(checkpoint.Manifest, _onDisk);
+            applier.NoteWakeAt(_onDisk, result.WakeAt);
+            checkpoints.Recover(checkpoint);
+            (IsRecovered, Recovered, RecoveredCluster) = (applier.Outdated is null, checkpoint.Handle, checkpoint.Cluster);
+            if (applier.Outdated is { } outdated)
+            {
+                shutdown.Fail(outdated);
+            }
+        }
+    }
+
+    private void RecoverFromStore()
+    {
+        LogIndex last = store.Current?.Last.Index ?? LogIndex.Zero;
+        if (_logStart > last && self.HasStateOnDisk)
+        {
+            FailForWantOfState(_logStart);
+        }
+        else if (_logStart > last)
+        {
+            shutdown.Fail(RecoveredState.MissingBefore(_logStart, last));
+        }
+        else if (store.Current is null)
+        {
+            IsRecovered = true;
+        }
+        else
+        {
+            Begin();
+        }
+    }
+
+    private void FailForWantOfState(LogIndex needed)
+    {
+        string found = _onDisk == LogIndex.Zero ? "there is none" : $"it ends at index {_onDisk}";
+        shutdown.Fail(self.HasStateOnDisk
+            ? $"the state on disk must reach index {needed}, but {found}: {Remedy}"
+            : $"the state up to index {needed} is on disk, but this server has no {nameof(IDiskStateMachine)}: start it with its "
+                + "state machine, or empty the data folder so that it joins as a new server");
     }
 
     private void HandleStep(SnapshotOpResult result, MonoTime now)
@@ -137,7 +219,11 @@ internal sealed class SnapshotInstaller(
 
         _committing = restore.Number;
         _committingThrough = last;
-        apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last) { Checksum = restore.Manifest.Checksum });
+        apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last)
+        {
+            Checkpoint = new(self.Disk, restore.Snapshot.Cluster, restore.Snapshot.Last, restore.Manifest),
+            Reason = self.HasConsensus ? RestoreReason.Leader : RestoreReason.Start,
+        });
         if (self.HasConsensus)
         {
             Install(restore, now);
@@ -168,6 +254,6 @@ internal sealed class SnapshotInstaller(
         _restore = null;
         applier.Recover(restore.Manifest!, _committingThrough);
         store.DropOld();
-        (IsRecovered, Recovered) = (true, restore.Handle);
+        (IsRecovered, Recovered, RecoveredCluster) = (true, restore.Handle, restore.Snapshot.Cluster);
     }
 }

@@ -38,4 +38,7 @@ public sealed record SnapshotManifest(
 
     /// <inheritdoc cref="SkipState.Agreed"/>
     internal Skip[] Skips { get; init; } = [];
+
+    /// <summary>Whether nothing follows in the snapshot, because the sessions and the state are with the state machine.</summary>
+    internal bool IsStub { get; init; }
 }

@@ -10,10 +10,10 @@ namespace RaftSim.Server;
 internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 {
     // How many times the usual bytes the log may grow while it is kept for another server.
-    private const int PostponedTimesMax = 4;
+    public const int PostponedTimesMax = 4;
 
     // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
-    private const ulong OtherEngineEntriesMax = 250_000;
+    public const ulong OtherEngineEntriesMax = 250_000;
 
     // The servers that have asked for the stored snapshot, and are not known to have caught up since.
     private readonly List<ServerId> _fetchers = [];
@@ -21,8 +21,8 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     private MonoTime _reviewAt;
     private LogIndex? _commitAtReview;
 
-    // How long another server may be silent before nothing is kept for it.
-    private Duration Patience => self.Options.ElectionTimeout * 10;
+    /// <summary>How long another server may be silent before nothing is kept for it.</summary>
+    public Duration Patience => self.Options.ElectionTimeout * 10;
 
     // The last chunk may be almost empty, so it does not count.
     private long StoredBytes =>
@@ -38,6 +38,9 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         return isDue && (bytes / PostponedTimesMax >= Math.Max(options.SnapshotBytes, StoredBytes) || !IsAnyCatchingUp(now));
     }
 
+    /// <summary>Whether another server is expected to ask for more of the stored snapshot.</summary>
+    public bool IsServing(MonoTime now) => now < _servedUntil;
+
     /// <summary>Records that a server has asked for a chunk of the stored snapshot.</summary>
     public void NoteRequest(ServerId from, MonoTime now)
     {
@@ -52,7 +55,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     // log. Another snapshot would drop both, and the server would have to start again.
     private bool IsAnyCatchingUp(MonoTime now)
     {
-        if (now < _servedUntil)
+        if (IsServing(now))
         {
             return true;
         }

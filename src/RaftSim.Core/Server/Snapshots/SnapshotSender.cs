@@ -13,11 +13,27 @@ internal sealed class SnapshotSender(
     private const int ServingMax = 64;
 
     private readonly SortedDictionary<ulong, (Envelope Asker, SnapshotChunk Answer)> _serving = [];
+    private SnapshotId _whole;
+
+    /// <summary>Whether the stored snapshot may be sent. With a state on disk, it is usually a stub.</summary>
+    public bool HasWhole => !self.HasStateOnDisk || store.Current?.Id == _whole;
+
+    /// <summary>Whether another server needs a snapshot that has to be taken first.</summary>
+    public bool IsWholeWanted { get; set; }
+
+    /// <summary>Notes that a whole snapshot has just been stored.</summary>
+    public void NoteWhole() => (_whole, IsWholeWanted) = (store.Current!.Value.Id, false);
+
+    /// <summary>Stops sending the whole snapshot of a state on disk.</summary>
+    public void Withdraw() => _whole = default;
 
     /// <summary>Begins to read a chunk that another server asks for.</summary>
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
-        if (store.Current is not { } current
+        // A late copy of a request must not cause another snapshot.
+        IsWholeWanted |= !HasWhole && request.Id.IsNone && !HasReached(envelope.From, request.Last.Index);
+        if (!HasWhole
+            || store.Current is not { } current
             || current.Last != request.Last
             || (!request.Id.IsNone && request.Id != current.Id))
         {
@@ -44,6 +60,9 @@ internal sealed class SnapshotSender(
             SendChunk(served.Asker, served.Answer with { Bytes = chunk });
         }
     }
+
+    private bool HasReached(ServerId server, LogIndex index) =>
+        self.Raft.GetProgress().Any(progress => progress.Server == server && progress.Match >= index);
 
     private void SendChunk(in Envelope asker, SnapshotChunk chunk) => outbox.Answer(asker, Lane.Bulk, ServerMessage.Of(chunk));
 }

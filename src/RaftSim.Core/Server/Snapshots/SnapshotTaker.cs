@@ -24,6 +24,9 @@ internal sealed class SnapshotTaker(
 
     public bool IsTaking => _taking is not null;
 
+    /// <summary>The latest stub that was begun.</summary>
+    public SnapshotId Stub { get; private set; }
+
     // After an operator's restore, the log contains the whole state once more.
     private bool IsWanted => _isDamaged || applier.Restores.Completed != _restoresSaved;
 
@@ -34,8 +37,7 @@ internal sealed class SnapshotTaker(
     public void BeginIfDue(MonoTime now)
     {
         LogIndex last = self.Raft.SnapshotEnd.Index;
-        if (_takesNone || _taking is not null || applier.IsAdopting || applier.Gate.IsHolding
-            || applier.Restores.Current is not null || applier.Submitted <= last || now < _notBefore)
+        if (!IsFree(now) || applier.Submitted <= last)
         {
             return;
         }
@@ -44,6 +46,21 @@ internal sealed class SnapshotTaker(
         {
             Begin();
         }
+    }
+
+    /// <summary>Whether a snapshot can be begun.</summary>
+    public bool IsFree(MonoTime now) => !_takesNone && _taking is null && !applier.IsAdopting && !applier.Gate.IsHolding
+        && applier.Restores.Current is null && now >= _notBefore;
+
+    /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>
+    public void BeginStub(StateCheckpoint checkpoint)
+    {
+        Stub = identities.NewSnapshotId();
+        StoredSnapshot stored = new(Stub, self.Cluster, checkpoint.Last, self.Options.SnapshotChunkBytes);
+        _taking = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsStub = true });
+
+        // Nothing is captured under this number, so the apply stage adds no bytes.
+        Write(_taking, checksum: null);
     }
 
     /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
@@ -71,8 +88,11 @@ internal sealed class SnapshotTaker(
 
         // The state is read beside the commands, so the report that they are applied may come later.
         applier.Adopt(taking.Handle with { Length = taking.Length }, now);
-        events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
-            $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
+        if (taking.Stored.Id != Stub)
+        {
+            events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
+                $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
+        }
     }
 
     /// <summary>Gives the snapshot up for a while, because the disk is full.</summary>
@@ -100,7 +120,8 @@ internal sealed class SnapshotTaker(
         _taking = null;
     }
 
-    private void Begin()
+    /// <summary>Begins a snapshot of the current state.</summary>
+    public void Begin()
     {
         // The state machine is captured after everything that was passed to it so far. The built-in state includes all
         // of that already.
@@ -130,14 +151,19 @@ internal sealed class SnapshotTaker(
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {
-            taking.NoteCaptured(result.Checksum);
-            store.Create(taking.Stored);
-            ReadOn(taking);
+            Write(taking, result.Checksum);
         }
         else
         {
             store.Write(taking.Seal(result.Length));
         }
+    }
+
+    private void Write(SnapshotTaking taking, RunningChecksum? checksum)
+    {
+        taking.NoteCaptured(checksum);
+        store.Create(taking.Stored);
+        ReadOn(taking);
     }
 
     private void ReadOn(SnapshotTaking taking) =>

@@ -16,6 +16,8 @@ internal sealed class Snapshots
     private readonly SnapshotStore _store;
     private readonly SnapshotTaker _taker;
     private readonly SnapshotInstaller _installer;
+    private readonly Checkpoints _checkpoints;
+    private readonly LogRelease _release;
 
     public Snapshots(
         ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Shutdown shutdown,
@@ -28,10 +30,12 @@ internal sealed class Snapshots
         _store = new SnapshotStore(disk);
         SnapshotSchedule schedule = new(self, _store);
         _taker = new SnapshotTaker(self, events, identities, applier, apply, _store, schedule);
-        _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store);
+        _checkpoints = new Checkpoints(self, identities, shutdown, applier, apply);
+        _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store, _checkpoints);
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
-        Copies = new StateCopies(self, identities, callers, applier, apply);
+        Copies = new StateCopies(self, identities, callers, applier, apply, _checkpoints);
+        _release = new LogRelease(self, applier, _checkpoints, _taker, Sender, schedule, _store);
     }
 
     public SnapshotFetcher Fetcher { get; }
@@ -40,10 +44,11 @@ internal sealed class Snapshots
 
     public StateCopies Copies { get; }
 
-    /// <summary>The cluster of the stored snapshot; none if there is no snapshot.</summary>
-    public ClusterId StoredCluster => _store.Current?.Cluster ?? default;
+    /// <summary>The cluster of the recovered state; none if there is no such state.</summary>
+    public ClusterId StoredCluster => _installer.RecoveredCluster;
 
-    public MonoTime NextDeadline => MonoTime.Min(Fetcher.NextDeadline, Copies.NextDeadline);
+    public MonoTime NextDeadline =>
+        MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Copies.NextDeadline, _checkpoints.NextDeadline));
 
     /// <summary>Starts to restore the stored snapshot, once the log is open.</summary>
     public void Open() => _store.Open(_self.Id, _self.Disk);
@@ -55,11 +60,21 @@ internal sealed class Snapshots
         return _installer.IsRecovered;
     }
 
-    /// <summary>Drops unused copies, and takes a snapshot if one is due.</summary>
+    /// <summary>Drops unused copies, and persists the state or takes a snapshot if that is due.</summary>
     public void DoWhatIsDue(MonoTime now)
     {
         Copies.Expire(now);
-        if (!_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring)
+        bool isStoreFree = !_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring;
+        if (_self.HasStateOnDisk && !_self.IsFailed)
+        {
+            _checkpoints.DoWhatIsDue(now);
+        }
+
+        if (isStoreFree && _self.HasStateOnDisk)
+        {
+            _release.BeginIfDue(now);
+        }
+        else if (isStoreFree)
         {
             _taker.BeginIfDue(now);
         }
@@ -85,7 +100,8 @@ internal sealed class Snapshots
     /// <summary>Handles the end of a step in the apply stage.</summary>
     public void HandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
-        if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now))
+        if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now)
+            && !_checkpoints.TryHandleStep(number, result))
         {
             Copies.HandleStep(number, result);
         }
@@ -116,9 +132,11 @@ internal sealed class Snapshots
                 break;
             case SnapshotStoreEventKind.Finished when _taker.IsTaking:
                 _taker.Finish(now);
+                _release.NoteStored(now);
                 break;
             case SnapshotStoreEventKind.Finished:
                 Fetcher.Finish();
+                _release.NoteStored(now);
                 _installer.Begin();
                 break;
             case SnapshotStoreEventKind.Full when _taker.IsTaking:
@@ -136,6 +154,7 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Damaged when !_installer.HasAskedFor(happened.Tag):
                 // The state itself is intact.
                 Sender.SendChunk(happened.Tag, default);
+                Sender.Withdraw();
                 _taker.NoteDamage();
                 _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
                     $"{happened.Text}; another snapshot will take its place");

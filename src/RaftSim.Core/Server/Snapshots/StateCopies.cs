@@ -4,7 +4,8 @@ namespace RaftSim.Server;
 /// Keeps copies of the replicated state for operators to save. Each copy is captured between two commands, like a snapshot, and
 /// read part by part on the server that was asked. It does not affect the log.
 /// </summary>
-internal sealed class StateCopies(ThisServer self, Identities identities, Callers callers, Applier applier, IApplyStage apply)
+internal sealed class StateCopies(
+    ThisServer self, Identities identities, Callers callers, Applier applier, IApplyStage apply, Checkpoints checkpoints)
 {
     // A further copy replaces the one that has been unused for longest.
     private const int CopiesMax = 4;
@@ -90,6 +91,14 @@ internal sealed class StateCopies(ThisServer self, Identities identities, Caller
             return;
         }
 
+        if (!checkpoints.IsPossible)
+        {
+            callers.Complete(pending, new ErrorReply(
+                ServerErrorKind.Refused, "a state on disk cannot be saved during a restore"));
+            return;
+        }
+
+        checkpoints.Persist();
         if (_copies.Count == CopiesMax)
         {
             Drop(_copies[0]);

@@ -1,0 +1,80 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Keeps the client sessions and the checksum together with the state of an <see cref="IDiskStateMachine"/>, on the thread that
+/// applies commands.
+/// </summary>
+internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessions, Checksummer checksums)
+{
+    private Skip[] _skips = [];
+    private LogIndex _persisted;
+    private bool _isOpen;
+    private Action? _syncFolder;
+
+    /// <summary>Opens the state, and continues from its checkpoint if it has one.</summary>
+    /// <param name="folder">The state's folder.</param>
+    /// <param name="syncFolder">Makes the names in a folder durable.</param>
+    public SnapshotOpResult Open(string folder, Action<string>? syncFolder)
+    {
+        (_isOpen, _syncFolder) = (true, () => syncFolder?.Invoke(folder));
+        if (machine.Open(folder) is not { Length: > 0 } stored)
+        {
+            return new(SnapshotOpKind.Open);
+        }
+
+        // A process that was killed may have renamed a file without that.
+        _syncFolder();
+        if (StateCheckpoint.TryDecode(stored, out List<Session> open, out string problem) is not { } checkpoint)
+        {
+            return new(SnapshotOpKind.Open, Error: problem);
+        }
+
+        sessions.Restore(open);
+        checksums.Replace(checkpoint.Checksum);
+        return new(SnapshotOpKind.Open) { Checkpoint = checkpoint };
+    }
+
+    /// <summary>Notes the skips that an entry obeys. They may have been agreed after a later checkpoint was described.</summary>
+    public void NoteSkips(Skip[] skips) => _skips = skips;
+
+    /// <summary>Stores the current state if a checkpoint describes it, and reports how far the state is durable.</summary>
+    public SnapshotOpResult Persist(StateCheckpoint? checkpoint)
+    {
+        byte[] bytes = [];
+        if (checkpoint is not null)
+        {
+            bytes = Encode(checkpoint, checksums.Running, sessions.Capture());
+            _persisted = checkpoint.ShownIndex;
+            machine.Persist(_persisted, bytes);
+        }
+
+        var durable = LogIndex.Min(machine.DurableIndex ?? _persisted, _persisted);
+        _syncFolder?.Invoke();
+        return new(SnapshotOpKind.Persist, bytes.Length) { Durable = durable };
+    }
+
+    /// <summary>Replaces the state and its checkpoint.</summary>
+    /// <param name="sink">Has received the state.</param>
+    /// <param name="checkpoint">Describes it.</param>
+    /// <param name="restored">Its sessions; <see langword="null"/> if the current ones stay.</param>
+    public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored)
+    {
+        sink.Commit(Encode(checkpoint, checkpoint.Checksum, restored ?? sessions.Capture()));
+        _syncFolder?.Invoke();
+    }
+
+    /// <summary>Returns the state machine once, if it has to be disposed.</summary>
+    public IDisposable? TakeOpened()
+    {
+        IDisposable? opened = _isOpen ? machine : null;
+        _isOpen = false;
+        return opened;
+    }
+
+    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> open)
+    {
+        SnapshotManifest manifest = checkpoint.Manifest;
+        return (checkpoint with { Manifest = manifest with { Checksum = checksum, Skips = [.. manifest.Skips.Union(_skips)] } })
+            .Encode(open);
+    }
+}

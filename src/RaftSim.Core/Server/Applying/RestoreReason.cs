@@ -1,0 +1,14 @@
+namespace RaftSim.Server;
+
+/// <summary>Why a state was replaced. See <see cref="IStateMachine.Restored"/>.</summary>
+public enum RestoreReason : byte
+{
+    /// <summary>The server has started, and has loaded the snapshot in its data folder.</summary>
+    Start,
+
+    /// <summary>The server was too far behind, and has fetched a snapshot from the leader.</summary>
+    Leader,
+
+    /// <summary>An operator has restored a backup. A restart may repeat this, like any command that it applies again.</summary>
+    Operator,
+}

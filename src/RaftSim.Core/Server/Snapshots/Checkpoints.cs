@@ -1,0 +1,122 @@
+namespace RaftSim.Server;
+
+// What could break, and why it does not:
+// 1. A command is lost or applied twice. The state changes on disk only with the checkpoint that names its last entry, also in a
+//    restore, and a start continues from that entry. Sessions, cluster time and checksum are in the same checkpoint.
+// 2. The state includes an entry that is later replaced. Only committed entries are applied. If the server's own log has lost
+//    them in a crash, the log restarts after the checkpoint, as after a fetched snapshot.
+// 3. A start finds half of an operator's restore. No checkpoint is made between its first step and its last.
+// 4. A state that a failed call has left behind is stored. Every such failure ends the apply stage, with all that it has queued.
+
+/// <summary>Decides when a state on disk is persisted, and knows how far it is durable.</summary>
+internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdown shutdown, Applier applier, IApplyStage apply)
+{
+    // This bounds the transaction of the state machine, and what a restart applies again.
+    private const long BytesMax = 8 << 20;
+
+    // Sessions can make a checkpoint large. Each of these steps delays the next one by another period.
+    private const int SizeStep = 256 << 10;
+
+    private static readonly Duration _period = Duration.Seconds(1);
+
+    // Checkpoints that are not known to be durable, the oldest first.
+    private readonly Queue<Mark> _pending = new();
+    private (LogIndex Index, long Bytes) _latest;
+    private MonoTime _dueAt = MonoTime.Never;
+    private readonly List<ulong> _underWay = [];
+    private int _size;
+    private bool _hasSavedForStop;
+
+    /// <summary>The latest checkpoint that is known to be durable; <see langword="null"/> for none.</summary>
+    public Mark? Durable { get; private set; }
+
+    /// <summary>Whether the state can be stored as it is now. Always true for a state in memory.</summary>
+    public bool IsPossible => !self.HasStateOnDisk || applier.Restores.Current is null;
+
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>At the start: continues from the checkpoint that the state machine has returned.</summary>
+    public void Recover(StateCheckpoint checkpoint) => (Durable, _latest) = (new(checkpoint, 0), (checkpoint.Last.Index, 0));
+
+    /// <summary>Persists the state if it is time to, or asks whether it has become durable.</summary>
+    public void DoWhatIsDue(MonoTime now)
+    {
+        NextDeadline = MonoTime.Never;
+        bool hasChanged = applier.Submitted > _latest.Index && IsPossible && !applier.Gate.IsHolding;
+        if (shutdown.IsStopping && !_hasSavedForStop && hasChanged)
+        {
+            _hasSavedForStop = shutdown.IsSaving = true;
+            Persist();
+        }
+
+        if (_underWay.Count > 0 || (!hasChanged && _pending.Count == 0))
+        {
+            return;
+        }
+
+        _dueAt = MonoTime.Min(_dueAt, now + (_period * (1 + (_size / SizeStep))));
+        if (hasChanged && (now >= _dueAt || IsMuch()))
+        {
+            Persist();
+        }
+        else if (now >= _dueAt)
+        {
+            Submit(null);
+        }
+        else
+        {
+            NextDeadline = _dueAt;
+        }
+    }
+
+    /// <summary>Persists a state on disk after everything that it was given. <see cref="IsPossible"/> must hold.</summary>
+    public void Persist()
+    {
+        if (applier.DescribeCheckpoint() is { } checkpoint)
+        {
+            _latest = (applier.Submitted, applier.BytesCommitted);
+            _pending.Enqueue(new(checkpoint, applier.BytesCommitted));
+            Submit(checkpoint);
+        }
+    }
+
+    /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
+    public bool TryHandleStep(ulong number, SnapshotOpResult result)
+    {
+        if (!_underWay.Remove(number))
+        {
+            return false;
+        }
+
+        shutdown.IsSaving &= _underWay.Count > 0;
+        _size = result.Length > 0 ? result.Length : _size;
+        while (_pending.TryPeek(out Mark? oldest) && oldest.Checkpoint.ShownIndex <= result.Durable)
+        {
+            Durable = _pending.Dequeue();
+        }
+
+        return true;
+    }
+
+    // A checkpoint waits for as many bytes as it has itself, so that it at most doubles what is written.
+    private bool IsMuch()
+    {
+        long bytes = applier.BytesCommitted - _latest.Bytes;
+        return bytes >= _size
+            && (bytes >= Math.Min(BytesMax, self.Options.SnapshotBytes)
+                || applier.Submitted - _latest.Index >= self.Options.SnapshotEntries);
+    }
+
+    private void Submit(StateCheckpoint? checkpoint)
+    {
+        _dueAt = MonoTime.Never;
+        _underWay.Add(identities.NextNumber());
+        apply.Submit(new SnapshotOp(_underWay[^1], SnapshotOpKind.Persist, applier.Submitted) { Checkpoint = checkpoint });
+    }
+
+    /// <summary>A checkpoint, and <see cref="Applier.BytesCommitted"/> at its index.</summary>
+    internal sealed record Mark(StateCheckpoint Checkpoint, long Bytes)
+    {
+        public LogIndex Index => Checkpoint.Last.Index;
+    }
+}
