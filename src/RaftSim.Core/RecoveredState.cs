@@ -28,4 +28,13 @@ public sealed record RecoveredState
 
     /// <summary>The entries after <see cref="LogStart"/>, without gaps.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
+
+    /// <summary>Replaces <see cref="Entries"/> if they are too large for the memory.</summary>
+    internal UnloadedLog? Unloaded { get; init; }
+
+    /// <summary>The entries that are in memory. They include all configurations.</summary>
+    internal IReadOnlyList<LogEntry> Loaded => Unloaded?.Landmarks ?? Entries;
+
+    /// <summary>The index of the last entry.</summary>
+    internal LogIndex LastIndex => Unloaded?.Last.Index ?? LogStart.Index + (ulong)Entries.Count;
 }

@@ -172,6 +172,7 @@ public static class KnownSettings
         Of(nameof(RaftServerOptions.UncommittedEntriesMax), Replication),
         Of(nameof(RaftServerOptions.PromoteLagMax), Replication),
         Of(nameof(RaftServerOptions.SegmentBytes), Storage, Bytes),
+        Of(nameof(RaftServerOptions.LogMemoryBytes), Storage, Bytes),
         Of(nameof(RaftServerOptions.SnapshotEntries), Storage),
         Of(nameof(RaftServerOptions.SnapshotBytes), Storage, Bytes),
         Of(nameof(RaftServerOptions.SnapshotChunkBytes), Storage, Bytes),

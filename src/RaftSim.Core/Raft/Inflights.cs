@@ -1,22 +1,27 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// The Appends in flight to one follower, oldest first, each represented by its last index. Their number is limited, so
-/// that copies of the log cannot pile up for a slow follower. Source: dissertation §10.2.1 (pipelining).
+/// The Appends in flight to one follower, oldest first, each represented by its last index. Their number and bytes are
+/// limited, so that copies of the log cannot pile up for a slow follower. The entries that wait for the state machine are
+/// counted in the same way. Source: dissertation §10.2.1 (pipelining).
 /// </summary>
-internal sealed class Inflights(int appendsMax)
+internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
 {
-    private LogIndex[] _ring = new LogIndex[Math.Min(appendsMax, 8)];
+    private (LogIndex Last, long Bytes)[] _ring = new (LogIndex, long)[Math.Min(appendsMax, 8)];
+    private long _bytes;
     private int _start;
 
     /// <summary>The number of Appends in flight.</summary>
     public int Count { get; private set; }
 
     /// <summary>Whether an Append must be answered before another one may be sent.</summary>
-    public bool IsFull => Count == appendsMax;
+    public bool IsFull => Count == appendsMax || Room <= 0;
+
+    /// <summary>The bytes that still fit; negative if the last Append was too large.</summary>
+    public long Room => bytesMax - _bytes;
 
     /// <summary>Records that another Append was sent. Its last index is higher than that of the previous one.</summary>
-    public void Add(LogIndex last)
+    public void Add(LogIndex last, long bytes = 0)
     {
         Invariant.Require(!IsFull, "the messages in flight must fit into the window");
         if (Count == _ring.Length)
@@ -24,15 +29,17 @@ internal sealed class Inflights(int appendsMax)
             Grow();
         }
 
-        _ring[Wrap(_start + Count)] = last;
+        _ring[Wrap(_start + Count)] = (last, bytes);
+        _bytes += bytes;
         Count++;
     }
 
     /// <summary>Records that every Append that ends at or before <paramref name="match"/> has arrived.</summary>
     public void FreeThrough(LogIndex match)
     {
-        while (Count > 0 && _ring[_start] <= match)
+        while (Count > 0 && _ring[_start].Last <= match)
         {
+            _bytes -= _ring[_start].Bytes;
             _start = Wrap(_start + 1);
             Count--;
         }
@@ -42,6 +49,7 @@ internal sealed class Inflights(int appendsMax)
     public void Clear()
     {
         _start = 0;
+        _bytes = 0;
         Count = 0;
     }
 
@@ -49,7 +57,7 @@ internal sealed class Inflights(int appendsMax)
 
     private void Grow()
     {
-        var larger = new LogIndex[(int)Math.Min((long)_ring.Length * 2, appendsMax)];
+        var larger = new (LogIndex, long)[(int)Math.Min((long)_ring.Length * 2, appendsMax)];
         for (int i = 0; i < Count; i++)
         {
             larger[i] = _ring[Wrap(_start + i)];

@@ -10,6 +10,7 @@ internal sealed class Outbox
     private RaftMessage[] _taken = new RaftMessage[16];
     private Held[] _held = new Held[16];
     private int _freeCount;
+    private int _takenCount;
     private int _heldCount;
 
     /// <summary>Whether there is no message that may be sent now.</summary>
@@ -80,10 +81,11 @@ internal sealed class Outbox
     /// <summary>Takes the messages that may be sent. The result is valid until the next call.</summary>
     public ReadOnlySpan<RaftMessage> Take()
     {
+        // An old Append would keep its entries in memory.
+        Array.Clear(_taken, 0, _takenCount);
         (_free, _taken) = (_taken, _free);
-        int count = _freeCount;
-        _freeCount = 0;
-        return _taken.AsSpan(0, count);
+        (_takenCount, _freeCount) = (_freeCount, 0);
+        return _taken.AsSpan(0, _takenCount);
     }
 
     private static bool IsMatch(in RaftMessage message) => message is { Kind: RaftMessageKind.AppendReply, Reject: false };

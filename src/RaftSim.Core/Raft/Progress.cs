@@ -5,9 +5,10 @@ namespace RaftSim.Raft;
 /// <see cref="ProgressState.Probe"/> and <see cref="ProgressState.Replicate"/> are here. Source: dissertation §3.5
 /// (nextIndex, matchIndex) and §10.2.1 (pipelining).
 /// </summary>
-internal sealed class Progress(in ConfiguredServer server, LogIndex lastIndex, int inflightAppendsMax, MonoTime now)
+internal sealed class Progress(
+    in ConfiguredServer server, LogIndex lastIndex, int inflightAppendsMax, MonoTime now, long inflightBytesMax = long.MaxValue)
 {
-    private readonly Inflights _inflights = new(inflightAppendsMax);
+    private readonly Inflights _inflights = new(inflightAppendsMax, inflightBytesMax);
     private LogIndex _matchAtHeartbeat = new(ulong.MaxValue);
 
     /// <summary>The server that this progress describes.</summary>
@@ -79,7 +80,7 @@ internal sealed class Progress(in ConfiguredServer server, LogIndex lastIndex, i
     /// <summary>
     /// Records that an Append with <paramref name="count"/> entries, starting at <see cref="Next"/>, was sent.
     /// </summary>
-    public void Sent(int count, LogIndex commit)
+    public void Sent(int count, LogIndex commit, long bytes = 0)
     {
         IsPingDue = false;
         AwaitsCommit = false;
@@ -91,7 +92,7 @@ internal sealed class Progress(in ConfiguredServer server, LogIndex lastIndex, i
         }
         else if (count > 0)
         {
-            _inflights.Add(last);
+            _inflights.Add(last, bytes);
             Next = last.Next;
         }
     }

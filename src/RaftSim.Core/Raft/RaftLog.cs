@@ -1,19 +1,29 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// The log in memory. It consists of chunks, and an entry in a chunk is never overwritten. So a slice that was handed
-/// out stays intact even if the log is truncated later. Source: dissertation §3.5.
+/// The log of the engine. Its newest entries are in chunks, and an entry in a chunk is never overwritten. So a slice that was
+/// handed out stays intact even if the log is truncated later. Of older entries it keeps an outline, and the pages that were
+/// read back last. Source: dissertation §3.5.
 /// </summary>
-internal sealed class RaftLog
+internal sealed class RaftLog(LogBudget budget)
 {
     // A chunk of 1,024 entries with 40 bytes each stays out of the large-object heap. The first chunk is small to keep
     // small simulated clusters cheap.
     private const int ChunkEntriesMin = 64;
     private const int ChunkEntriesMax = 1024;
 
+    private readonly LogPages _pages = new(budget.Window);
+    private readonly LogOutline _unloaded = new();
     private Chunk[] _chunks = new Chunk[4];
     private int _chunkCount;
+    private long _chunkBytes;
     private bool _tailIsSealed = true;
+
+    /// <summary>Creates a log that keeps all entries in memory.</summary>
+    public RaftLog()
+        : this(LogBudget.Unlimited)
+    {
+    }
 
     /// <summary>The position before the first remaining entry; (0, 0) if the log was never compacted.</summary>
     public LogPosition Start { get; private set; }
@@ -24,7 +34,15 @@ internal sealed class RaftLog
     /// <summary>The term of the last entry; that of <see cref="Start"/> if the log is empty.</summary>
     public Term LastTerm { get; private set; }
 
-    /// <summary>Returns the entry at an index after the start, up to the last index.</summary>
+    /// <summary>The last index that is in no chunk; at least that of the start.</summary>
+    public LogIndex UnloadedThrough => _chunkCount == 0 ? LastIndex : LogIndex.Max(Start.Index, _chunks[0].First.Previous);
+
+    /// <summary>The entries of all chunks and pages.</summary>
+    public IEnumerable<ReadOnlyMemory<LogEntry>> InMemory => _chunks.Take(_chunkCount)
+        .Select(static chunk => new ReadOnlyMemory<LogEntry>(chunk.Entries, 0, chunk.Count))
+        .Concat(_pages.All);
+
+    /// <summary>Returns the entry at an index after <see cref="UnloadedThrough"/>, up to the last index.</summary>
     public ref readonly LogEntry this[LogIndex index]
     {
         get
@@ -42,7 +60,22 @@ internal sealed class RaftLog
             return LastTerm;
         }
 
-        return index == Start.Index ? Start.Term : this[index].Term;
+        return index == Start.Index ? Start.Term : StoredTermAt(index);
+    }
+
+    /// <summary>Returns the payload size of an entry; an estimate if it is only on the disk.</summary>
+    public int BytesAt(LogIndex index) => index > UnloadedThrough ? this[index].Payload.Length : _unloaded.MeanBytesAt(index);
+
+    /// <summary>Returns the cost of the chunks that have entries after an index.</summary>
+    public long BytesAfter(LogIndex index)
+    {
+        long bytes = 0;
+        for (int i = _chunkCount - 1; i >= 0 && _chunks[i].Last > index; i--)
+        {
+            bytes += _chunks[i].Bytes;
+        }
+
+        return bytes;
     }
 
     /// <summary>Whether the log has an entry with this index and term. The start counts as an entry.</summary>
@@ -54,12 +87,51 @@ internal sealed class RaftLog
     /// </summary>
     public void Restart(in LogPosition start)
     {
-        Array.Clear(_chunks, 0, _chunkCount);
-        _chunkCount = 0;
-        _tailIsSealed = true;
+        DropChunks(_chunkCount);
+        _unloaded.Clear();
+        _pages.Clear();
         Start = start;
         LastIndex = start.Index;
         LastTerm = start.Term;
+    }
+
+    /// <summary>Continues an empty log with entries that are only on the disk.</summary>
+    public void Adopt(UnloadedLog log)
+    {
+        _unloaded.Append(log.Runs);
+        (LastIndex, LastTerm) = log.Last;
+    }
+
+    /// <summary>Frees the oldest chunks while there are too many, as far as their entries are durable.</summary>
+    public void Unload(LogIndex durable)
+    {
+        while (_chunkBytes > budget.Tail && _chunks[0].Last <= durable)
+        {
+            foreach (ref readonly LogEntry entry in _chunks[0].Entries.AsSpan(0, _chunks[0].Count))
+            {
+                _unloaded.Append(entry.Index, entry.Term, entry.Payload.Length);
+            }
+
+            DropChunks(1);
+        }
+    }
+
+    /// <summary>Returns the entries to read back next, if any.</summary>
+    public bool TryBeginRead(out LogIndex first, out LogIndex last) =>
+        _pages.TryBeginRead(Start.Index, last = UnloadedThrough, out first);
+
+    /// <summary>Takes the entries that were read back.</summary>
+    public void EndRead(LogEntry[] entries)
+    {
+        if (!_pages.EndRead(entries))
+        {
+            return;
+        }
+
+        foreach (ref readonly LogEntry entry in entries.AsSpan())
+        {
+            Invariant.Require(entry.Index < Start.Index || Has(new(entry.Index, entry.Term)), "the disk must hold this log");
+        }
     }
 
     /// <summary>
@@ -71,15 +143,14 @@ internal sealed class RaftLog
         Invariant.Require(through >= Start.Index && through <= LastIndex, "the compaction index must be in the log");
         Start = new LogPosition(through, TermAt(through));
         int dropped = 0;
-        while (dropped < _chunkCount && _chunks[dropped].First + (ulong)_chunks[dropped].Count <= through.Next)
+        while (dropped < _chunkCount && _chunks[dropped].Last <= through)
         {
             dropped++;
         }
 
-        Array.Copy(_chunks, dropped, _chunks, 0, _chunkCount - dropped);
-        Array.Clear(_chunks, _chunkCount - dropped, dropped);
-        _chunkCount -= dropped;
-        _tailIsSealed |= _chunkCount == 0;
+        DropChunks(dropped);
+        _unloaded.Compact(through);
+        _pages.Clear();
     }
 
     /// <summary>Appends the next entry. Its term must be at least that of the last one.</summary>
@@ -87,13 +158,16 @@ internal sealed class RaftLog
     {
         Invariant.Require(entry.Index == LastIndex.Next, "entries must be appended without a gap");
         Invariant.Require(entry.Term >= LastTerm && entry.Term > Term.Zero, "terms in the log must not decrease");
-        if (_tailIsSealed || _chunks[_chunkCount - 1].Count == _chunks[_chunkCount - 1].Entries.Length)
+        long bytes = LogBudget.CostOf(entry);
+        if (_tailIsSealed || _chunks[_chunkCount - 1].IsFull || _chunks[_chunkCount - 1].Bytes + bytes > budget.Chunk)
         {
             AddChunk();
         }
 
         ref Chunk tail = ref _chunks[_chunkCount - 1];
         tail.Entries[tail.Count++] = entry;
+        tail.Bytes += bytes;
+        _chunkBytes += bytes;
         LastIndex = entry.Index;
         LastTerm = entry.Term;
     }
@@ -106,27 +180,40 @@ internal sealed class RaftLog
         Invariant.Require(from > Start.Index && from <= LastIndex, "only existing entries can be truncated");
         while (_chunkCount > 0 && _chunks[_chunkCount - 1].First >= from)
         {
-            _chunks[--_chunkCount] = default;
+            _chunkBytes -= _chunks[--_chunkCount].Bytes;
+            _chunks[_chunkCount] = default;
         }
 
         if (_chunkCount > 0)
         {
             ref Chunk tail = ref _chunks[_chunkCount - 1];
             tail.Count = (int)Math.Min((ulong)tail.Count, from - tail.First);
+            _chunkBytes -= tail.Bytes;
+            tail.Bytes = LogBudget.CostOf(tail.Entries.AsSpan(0, tail.Count));
+            _chunkBytes += tail.Bytes;
         }
+
+        _unloaded.Truncate(from);
+        _pages.Clear();
 
         // New entries go into a new chunk, because slices of the dropped entries may still be in flight.
         _tailIsSealed = true;
         LastIndex = from.Previous;
-        LastTerm = LastIndex == Start.Index ? Start.Term : this[LastIndex].Term;
+        LastTerm = LastIndex == Start.Index ? Start.Term : StoredTermAt(LastIndex);
     }
 
     /// <summary>
-    /// Returns the entries from <paramref name="first"/> to at most <paramref name="last"/> that are in one chunk; at
-    /// least one.
+    /// Returns the entries from <paramref name="first"/> to at most <paramref name="last"/> that are in one chunk or page.
+    /// If the first one is not in memory, returns none, and requests that it is read back.
     /// </summary>
     public ReadOnlyMemory<LogEntry> Slice(LogIndex first, LogIndex last)
     {
+        if (first <= UnloadedThrough)
+        {
+            ReadOnlyMemory<LogEntry> page = _pages.FindOrRequest(first);
+            return page[..(int)Math.Min((ulong)page.Length, last - first + 1)];
+        }
+
         ref readonly Chunk chunk = ref ChunkOf(first);
         int start = (int)(first - chunk.First);
         int count = (int)Math.Min((ulong)(chunk.Count - start), last - first + 1);
@@ -169,6 +256,21 @@ internal sealed class RaftLog
         return new LogIndex(low);
     }
 
+    private Term StoredTermAt(LogIndex index) => index > UnloadedThrough ? this[index].Term : _unloaded.TermAt(index);
+
+    private void DropChunks(int count)
+    {
+        foreach (ref readonly Chunk chunk in _chunks.AsSpan(0, count))
+        {
+            _chunkBytes -= chunk.Bytes;
+        }
+
+        Array.Copy(_chunks, count, _chunks, 0, _chunkCount - count);
+        Array.Clear(_chunks, _chunkCount - count, count);
+        _chunkCount -= count;
+        _tailIsSealed |= _chunkCount == 0;
+    }
+
     private void AddChunk()
     {
         if (_chunkCount == _chunks.Length)
@@ -176,14 +278,15 @@ internal sealed class RaftLog
             Array.Resize(ref _chunks, _chunkCount * 2);
         }
 
-        int capacity = (int)Math.Clamp(LastIndex.Value, ChunkEntriesMin, ChunkEntriesMax);
+        long fitting = Math.Max(1, budget.Chunk / LogBudget.EntryOverheadBytes);
+        long capacity = Math.Min(fitting, (long)Math.Clamp(LastIndex.Value, ChunkEntriesMin, ChunkEntriesMax));
         _chunks[_chunkCount++] = new Chunk { Entries = new LogEntry[capacity], First = LastIndex.Next };
         _tailIsSealed = false;
     }
 
     private ref readonly Chunk ChunkOf(LogIndex index)
     {
-        Invariant.Require(index > Start.Index && index <= LastIndex, "the index must be in the log");
+        Invariant.Require(index > UnloadedThrough && index <= LastIndex, "the index must be in the log");
         int low = 0;
         int high = _chunkCount - 1;
         if (_chunks[high].First <= index)
@@ -212,5 +315,10 @@ internal sealed class RaftLog
         public LogEntry[] Entries;
         public LogIndex First;
         public int Count;
+        public long Bytes;
+
+        public readonly LogIndex Last => First.Previous + (ulong)Count;
+
+        public readonly bool IsFull => Count == Entries.Length;
     }
 }

@@ -7,8 +7,8 @@ public sealed partial class RaftNode
 {
     // A batch is written as one frame of the log. Half of the frame limit leaves room for everything besides the payloads.
     private const long BatchBytesMax = Limits.LogFrameBytesMax / 2;
-    private const int EntryOverheadBytes = 64;
 
+    private readonly Inflights _unapplied;
     private ReadOnlyMemory<LogEntry>[] _writeSlices = new ReadOnlyMemory<LogEntry>[4];
     private ReadOnlyMemory<LogEntry>[] _committedSlices = new ReadOnlyMemory<LogEntry>[4];
     private LogIndex _handedOut;
@@ -28,7 +28,7 @@ public sealed partial class RaftNode
         // term is durable. Otherwise a snapshot could survive a crash that loses the term, and this server would meet
         // an earlier leader that has not yet heard that it is deposed.
         bool isTermDurable = _durability.HardStateIsDurable;
-        bool hasCommitted = isTermDurable && _handedOut < _commit;
+        bool hasCommitted = isTermDurable && !NextToHandOut().IsEmpty;
         bool hasOffer = isTermDurable && _offer is not null;
         if (!hasWrite && !hasCommitted && _outbox.IsEmpty && _readsReadyCount == 0 && !hasOffer)
         {
@@ -73,8 +73,9 @@ public sealed partial class RaftNode
         LogIndex? truncateFrom = _durability.TruncateFrom;
         LogPosition? restartAt = _durability.RestartAt;
         LogIndex last = _durability.FirstUnwritten.Previous;
-        long bytesLeft = BatchBytesMax;
+        long bytesLeft = Math.Min(BatchBytesMax, _options.Budget.Page);
         int count = 0;
+        Array.Clear(_writeSlices);
         while (last < _log.LastIndex)
         {
             ReadOnlyMemory<LogEntry> slice = _log.Slice(last.Next, _log.LastIndex);
@@ -104,7 +105,7 @@ public sealed partial class RaftNode
     {
         for (int i = 0; i < entries.Length; i++)
         {
-            int bytes = entries[i].Payload.Length + EntryOverheadBytes;
+            long bytes = LogBudget.CostOf(entries[i]);
             if (bytes > bytesLeft && (i > 0 || !isFirst))
             {
                 return i;
@@ -120,14 +121,28 @@ public sealed partial class RaftNode
     private ReadOnlySpan<ReadOnlyMemory<LogEntry>> TakeCommitted()
     {
         int count = 0;
-        while (_handedOut < _commit)
+        Array.Clear(_committedSlices);
+        while (NextToHandOut() is { IsEmpty: false } slice)
         {
-            ReadOnlyMemory<LogEntry> slice = _log.Slice(_handedOut.Next, _commit);
             Add(ref _committedSlices, count++, slice);
             _handedOut += (ulong)slice.Length;
+            _unapplied.Add(_handedOut, LogBudget.CostOf(slice.Span));
         }
 
         return _committedSlices.AsSpan(0, count);
+    }
+
+    // Returns no entries while the state machine has enough to do, or while the next ones are read back.
+    private ReadOnlyMemory<LogEntry> NextToHandOut()
+    {
+        if (_handedOut >= _commit || _unapplied.Room <= 0)
+        {
+            return default;
+        }
+
+        ReadOnlyMemory<LogEntry> slice = _log.Slice(_handedOut.Next, _commit);
+        long room = _unapplied.Room;
+        return room >= _options.Budget.Page ? slice : slice[..CountWithin(slice.Span, ref room, isFirst: true)];
     }
 
     private static void Add(ref ReadOnlyMemory<LogEntry>[] slices, int position, ReadOnlyMemory<LogEntry> slice)

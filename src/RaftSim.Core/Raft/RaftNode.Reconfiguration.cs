@@ -96,7 +96,7 @@ public sealed partial class RaftNode
             }
             else
             {
-                _progress.Add(new Progress(server, _log.LastIndex, _options.InflightAppendsMax, _now));
+                _progress.Add(new Progress(server, _log.LastIndex, _options.InflightAppendsMax, _now, _options.Budget.Window));
             }
         }
 

@@ -15,6 +15,7 @@ public sealed partial class RaftNode
     private void AppendToLog(in LogEntry entry)
     {
         _log.Append(entry);
+        _log.Unload(_durability.DurableIndex);
         _changes |= RaftChanges.Appended;
         if (entry.Kind == EntryKind.Configuration)
         {
@@ -100,14 +101,15 @@ public sealed partial class RaftNode
         {
             if (p.MaySend)
             {
-                SendAppend(p, withEntries: true);
+                // Nothing is read back for a mere guess.
+                SendAppend(p, p.Next > _log.UnloadedThrough ? NextEntries(p) : default);
             }
         }
         else
         {
-            while (p.Next <= _log.LastIndex && p.MaySend)
+            while (p.MaySend && NextEntries(p) is { IsEmpty: false } entries)
             {
-                SendAppend(p, withEntries: true);
+                SendAppend(p, entries);
             }
         }
 
@@ -115,26 +117,26 @@ public sealed partial class RaftNode
             && LogIndex.Min(_commit, p.Next.Previous) > p.CommitSent;
         if (p.IsPingDue || isCommitNews)
         {
-            SendAppend(p, withEntries: false);
+            SendAppend(p, entries: default);
         }
     }
 
-    private void SendAppend(Progress p, bool withEntries)
+    // Returns no entries if the server has all, or while the next ones are read back.
+    private ReadOnlyMemory<LogEntry> NextEntries(Progress p)
     {
-        ReadOnlyMemory<LogEntry> entries = default;
-        if (withEntries && p.Next <= _log.LastIndex)
-        {
-            entries = _log.Slice(p.Next, _log.LastIndex);
-            entries = entries[..CountWithin(entries.Span, _options.AppendEntriesMax, _options.AppendBytesMax)];
-        }
+        ReadOnlyMemory<LogEntry> entries = p.Next <= _log.LastIndex ? _log.Slice(p.Next, _log.LastIndex) : default;
+        return entries[..CountWithin(entries.Span, _options.AppendEntriesMax, _options.AppendBytesMax)];
+    }
 
+    private void SendAppend(Progress p, ReadOnlyMemory<LogEntry> entries)
+    {
         LogIndex previous = p.Next.Previous;
         Post(new()
         {
             Kind = RaftMessageKind.Append, From = _options.Self, To = p.Id, Term = _term, AddedAt = p.AddedAt,
             Index = previous, LogTerm = _log.TermAt(previous), Commit = _commit, Entries = entries,
         });
-        p.Sent(entries.Length, _commit);
+        p.Sent(entries.Length, _commit, LogBudget.CostOf(entries.Span));
     }
 
     // Returns how many entries, from the first one on, stay within both limits; at least one.
@@ -298,6 +300,12 @@ public sealed partial class RaftNode
         if (!_log.Has(previous))
         {
             Refuse(message, previous);
+            return;
+        }
+
+        if (!entries.IsEmpty && _log.BytesAfter(_durability.DurableIndex) >= _options.Budget.Received)
+        {
+            // The disk has not kept up. The leader repeats the entries, as if the message had been lost.
             return;
         }
 

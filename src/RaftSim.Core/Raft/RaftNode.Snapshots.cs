@@ -102,7 +102,7 @@ public sealed partial class RaftNode
         long bytes = 0;
         while (through > _log.Start.Index && kept < _options.TrailingEntries)
         {
-            bytes += _log[through].Payload.Length;
+            bytes += _log.BytesAt(through);
             if (bytes > _options.TrailingBytes)
             {
                 break;
@@ -182,9 +182,18 @@ public sealed partial class RaftNode
 
         Invariant.Require(recovered.LogStart.Index <= SnapshotEnd.Index,
             "a snapshot must cover the entries before the start of the log");
+        if (recovered.Unloaded is { } unloaded)
+        {
+            _log.Adopt(unloaded);
+        }
+
         foreach (LogEntry entry in recovered.Entries)
         {
             _log.Append(entry);
+        }
+
+        foreach (LogEntry entry in recovered.Loaded)
+        {
             if (entry.Kind == EntryKind.Configuration && entry.Index > _configurations.LatestIndex)
             {
                 _configurations.Append(entry.Index, _options.Codec.Decode(entry.Payload));

@@ -13,7 +13,7 @@ public sealed partial class RaftNode : IConsensus
     private readonly RaftOptions _options;
     private readonly Prng _prng;
     private readonly WaitingBytes _waitingBytes = new();
-    private readonly RaftLog _log = new();
+    private readonly RaftLog _log;
     private readonly ConfigurationHistory _configurations = new();
     private readonly VoteTally _votes = new();
     private readonly List<Progress> _progress = [];
@@ -49,7 +49,9 @@ public sealed partial class RaftNode : IConsensus
         _now = now;
         _term = recovered.HardState.Term;
         _vote = recovered.HardState.Vote;
-        _durability = new Durability(recovered.LogStart.Index + (ulong)recovered.Entries.Count);
+        _log = new RaftLog(options.Budget);
+        _unapplied = new Inflights(int.MaxValue, options.Budget.Window);
+        _durability = new Durability(recovered.LastIndex);
         Recover(recovered);
         if (_term < _log.LastTerm)
         {
@@ -103,11 +105,11 @@ public sealed partial class RaftNode : IConsensus
 
     /// <summary>
     /// Returns the entry at an index after the log's start; throws <see cref="ArgumentOutOfRangeException"/> for any
-    /// other index.
+    /// other index. In a server, that includes older entries that are only on the disk.
     /// </summary>
     public LogEntry EntryAt(LogIndex index)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(index, _log.Start.Index);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(index, _log.UnloadedThrough);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(index, _log.LastIndex);
         return _log[index];
     }
@@ -229,7 +231,7 @@ public sealed partial class RaftNode : IConsensus
             return Refused(ProposeResult.TransferInProgress, _transferTarget);
         }
 
-        // Entries that wait for this server's own disk or state machine count, too, because they stay in memory.
+        // Entries that wait for this server's own disk or state machine count, too.
         LogIndex settled = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
         bool isFull = _log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
             || _waitingBytes.IsFullAfter(settled);
@@ -254,6 +256,7 @@ public sealed partial class RaftNode : IConsensus
         SetNow(now);
         Invariant.Require(through <= _handedOut, "only entries that were handed out can be applied");
         _applied = LogIndex.Max(_applied, through);
+        _unapplied.FreeThrough(through);
         _configurations.ForgetBefore(_applied);
     }
 
@@ -266,6 +269,7 @@ public sealed partial class RaftNode : IConsensus
             return;
         }
 
+        _log.Unload(_durability.DurableIndex);
         _outbox.Release(sequence);
         if (_role == RaftRole.Candidate)
         {

@@ -102,6 +102,9 @@ public sealed record RaftOptions
     /// </summary>
     internal bool HoldsCommitBack { get; init; }
 
+    /// <summary>The memory for the log. With a limit, the shell must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
+    internal LogBudget Budget { get; init; } = LogBudget.Unlimited;
+
     /// <summary>The identity of this server's data folder. Default: none, so that only its id identifies it.</summary>
     internal DiskId Disk { get; init; }
 

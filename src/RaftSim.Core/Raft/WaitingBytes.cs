@@ -1,7 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// Limits the bytes of the commands that a leader has accepted and still keeps in memory. It counts whole MiB, so that small
+/// Limits the bytes of the commands that a leader has accepted and not yet applied. It counts whole MiB, so that small
 /// commands cost only an addition.
 /// </summary>
 internal sealed class WaitingBytes

@@ -168,6 +168,17 @@ public sealed record ServerOptions
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>
+    /// The memory for log entries, in bytes; each costs its size and 64 bytes. Older entries are read back from the disk when
+    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 32 MiB. Only for the built-in engine.
+    /// </summary>
+    [Description("Bytes of log entries kept in memory; older ones are read back from the disk")]
+    public long LogMemoryBytes
+    {
+        get => Raft.Budget.Bytes;
+        init => Raft = Raft with { Budget = new(value) };
+    }
+
+    /// <summary>
     /// The number of entries applied since the last snapshot that makes another one due. At least 1. By default 8,192, but
     /// only once the entries are as large as the last snapshot; a value that is set applies whatever that size. Not used if the
     /// state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
@@ -231,7 +242,8 @@ public sealed record ServerOptions
     internal string SkipSetting { get; init; } = nameof(SkipCommands);
 
     /// <summary>The settings of the Raft engine, except its identity.</summary>
-    internal RaftOptions Raft { get; init; } = new() { Self = default, Codec = WireCodec.Configurations };
+    internal RaftOptions Raft { get; init; } =
+        new() { Self = default, Codec = WireCodec.Configurations, Budget = new(32L << 20) };
 
     /// <summary>Gets the number of each request and its identity in the log, so that the simulator can match them.</summary>
     internal Action<ulong, CommandId>? Accepted { get; init; }
@@ -263,6 +275,7 @@ public sealed record ServerOptions
         problems.CheckPositive(RequestTimeout, nameof(RequestTimeout));
         problems.Check(SegmentBytes is >= 4 << 10 and <= 1 << 30, nameof(SegmentBytes), SegmentBytes,
             "must be 4096 to 1073741824");
+        problems.Check(LogMemoryBytes >= 4 << 10, nameof(LogMemoryBytes), LogMemoryBytes, "must be at least 4096");
         problems.Check(SnapshotEntries >= 1, nameof(SnapshotEntries), SnapshotEntries, "must be at least 1");
         problems.Check(SnapshotBytes >= 1, nameof(SnapshotBytes), SnapshotBytes, "must be at least 1");
         problems.Check(SnapshotChunkBytes is >= SnapshotFormat.ChunkBytesMin and <= SnapshotFormat.ChunkBytesMax,

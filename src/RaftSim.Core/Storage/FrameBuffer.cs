@@ -53,7 +53,7 @@ internal sealed class FrameBuffer
         Encode(batch, entries, frame.Slice(LogFormat.FrameHeaderBytes, bodyLength));
         frame[(LogFormat.FrameHeaderBytes + bodyLength)..].Clear();
         _length = start + frameLength;
-        _frames.Add(new(start, frameLength, bodyLength, batch.Sequence, after));
+        _frames.Add(new(start, frameLength, bodyLength, batch.Sequence, entries, after));
     }
 
     /// <summary>Returns how many frames fit into <paramref name="room"/> bytes, and how many bytes they need.</summary>
@@ -68,6 +68,18 @@ internal sealed class FrameBuffer
         }
 
         return count;
+    }
+
+    /// <summary>Records the places of the first frames, which are about to be written at an offset of a segment.</summary>
+    internal void Place(int count, ulong segment, long offset, LogExtents extents)
+    {
+        for (int i = _next; i < _next + count; i++)
+        {
+            Frame frame = _frames[i];
+            LogIndex last = frame.After.Last.Index;
+            extents.Add(new(segment, offset, offset + frame.Length, new(last.Next.Value - (ulong)frame.Entries), last));
+            offset += frame.Length;
+        }
     }
 
     /// <summary>
@@ -211,5 +223,6 @@ internal sealed class FrameBuffer
         }
     }
 
-    internal readonly record struct Frame(int Start, int Length, int BodyLength, ulong Sequence, LogCheckpoint After);
+    internal readonly record struct Frame(
+        int Start, int Length, int BodyLength, ulong Sequence, int Entries, LogCheckpoint After);
 }

@@ -1,17 +1,19 @@
-using System.Buffers.Binary;
 using System.Text;
 
 namespace RaftSim.Storage;
 
 /// <summary>Rebuilds the state from the log, frame by frame, and checks the rules that hold between frames.</summary>
-internal sealed class LogReplay
+/// <param name="paging">Limits the entries that are loaded; null to load all.</param>
+internal sealed class LogReplay(LogPaging? paging = null)
 {
     private const int EntryHeadBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
-    private const int SharedBytes = 8 << 10;
 
+    // All entries while they fit into the memory. After that only the landmarks, and the outline describes all.
     private readonly List<LogEntry> _entries = [];
-    private byte[] _payloads = [];
-    private int _payloadsUsed;
+    private readonly PayloadCopier _copier = new();
+    private LogOutline? _outline;
+    private long _loadedBytes;
+    private ulong _count;
     private ClusterId _cluster;
     private HardState _hardState;
 
@@ -30,11 +32,13 @@ internal sealed class LogReplay
     /// </summary>
     internal LogIndex AppendedFrom { get; private set; } = new(1);
 
-    internal LogIndex LastIndex => _start.Index + (ulong)_entries.Count;
+    /// <summary>The size of the last frame.</summary>
+    internal int FrameBytes { get; private set; }
+
+    internal LogIndex LastIndex => _start.Index + _count;
 
     /// <summary>The state described by everything read so far.</summary>
-    internal LogCheckpoint Checkpoint => new(
-        _cluster, _hardState, _entries.Count == 0 ? _start : new(_entries[^1].Index, _entries[^1].Term));
+    internal LogCheckpoint Checkpoint => new(_cluster, _hardState, _count == 0 ? _start : PositionAt(LastIndex));
 
     /// <summary>Starts with a segment that is not the first one of the log.</summary>
     internal void Begin(in SegmentHeader header)
@@ -51,13 +55,17 @@ internal sealed class LogReplay
         // Entries before the remaining log were cut off. Segments are released only when a snapshot covers them, so a
         // snapshot also covers the entry that replaced the first one that was cut. That entry need not be kept, and it
         // provides the unknown term.
-        if (_start.Index > LogIndex.Zero && _start.Term == Term.Zero && _entries.Count > 0)
+        if (_start.Index > LogIndex.Zero && _start.Term == Term.Zero && _count > 0)
         {
-            _start = new(_entries[0].Index, _entries[0].Term);
-            _entries.RemoveAt(0);
+            _start = PositionAt(_start.Index.Next);
+            _count--;
+            _entries.RemoveAll(entry => entry.Index == _start.Index);
         }
 
-        return new() { Cluster = _cluster, HardState = _hardState, LogStart = _start, Entries = _entries };
+        RecoveredState state = new() { Cluster = _cluster, HardState = _hardState, LogStart = _start };
+        return _outline is null
+            ? state with { Entries = _entries }
+            : state with { Unloaded = new UnloadedLog(Checkpoint.Last, _outline.Runs, _entries) };
     }
 
     /// <summary>Applies a frame with valid checksums; returns null, or the rule that the frame breaks.</summary>
@@ -69,6 +77,7 @@ internal sealed class LogReplay
         {
             LastBatch = header.Kind == FrameKind.Batch ? header.Ordinal : LastBatch;
             NextOrdinal = header.Ordinal + 1;
+            FrameBytes = LogFormat.FrameBytes(header.BodyLength);
         }
 
         return broken;
@@ -104,9 +113,8 @@ internal sealed class LogReplay
 
         if (parts.HasFlag(FrameBuffer.Parts.RestartAt))
         {
-            _start = new(new(reader.UInt64()), new(reader.UInt64()));
+            Restart(new(new(reader.UInt64()), new(reader.UInt64())));
             _startsAnewBehind = _start.Index;
-            _entries.Clear();
         }
 
         if (parts.HasFlag(FrameBuffer.Parts.TruncateFrom) && Cut(new(reader.UInt64())) is { } wrong)
@@ -128,15 +136,25 @@ internal sealed class LogReplay
 
         if (from <= _start.Index)
         {
-            _start = new(from.Previous, Term.Zero);
-            _entries.Clear();
+            Restart(new(from.Previous, Term.Zero));
             return null;
         }
 
-        int keep = (int)(from - _start.Index) - 1;
+        int keep = _entries.FindLastIndex(entry => entry.Index < from) + 1;
         _entries.RemoveRange(keep, _entries.Count - keep);
+        _outline?.Truncate(from);
+        _count = from - _start.Index - 1;
         return null;
     }
+
+    private void Restart(in LogPosition start)
+    {
+        _entries.Clear();
+        (_start, _count, _outline, _loadedBytes) = (start, 0, null, 0);
+    }
+
+    private LogPosition PositionAt(LogIndex index) =>
+        new(index, _outline?.TermAt(index) ?? _entries[(int)(index - _start.Index) - 1].Term);
 
     private string? ApplyEntries(ref BodyReader reader)
     {
@@ -152,15 +170,7 @@ internal sealed class LogReplay
             return $"entry {first} follows entry {LastIndex}";
         }
 
-        // Copy the payloads, so that the buffer of the whole segment can be freed. Those of small frames share an array, which
-        // can be freed once all its entries are cut from the log.
-        int needed = (int)Math.Max(0, reader.Left - ((long)count * EntryHeadBytes));
-        if (_payloads.Length - _payloadsUsed < needed)
-        {
-            (_payloads, _payloadsUsed) = (new byte[Math.Max(needed, SharedBytes)], 0);
-        }
-
-        int end = _payloadsUsed + needed;
+        long payloadBytesLeft = Math.Max(0, reader.Left - ((long)count * EntryHeadBytes));
         for (int i = 0; i < count && !reader.IsBroken; i++)
         {
             Term term = new(reader.UInt64());
@@ -172,49 +182,39 @@ internal sealed class LogReplay
                 return $"entry {LastIndex.Next} has the unknown kind {(byte)kind}";
             }
 
-            if (payload.Length > end - _payloadsUsed)
+            payloadBytesLeft -= payload.Length;
+            if (payloadBytesLeft < 0)
             {
                 return "the entries are longer than their batch";
             }
 
-            payload.CopyTo(_payloads.AsSpan(_payloadsUsed));
-            _entries.Add(new(LastIndex.Next, term, kind, _payloads.AsMemory(_payloadsUsed, payload.Length)));
-            _payloadsUsed += payload.Length;
+            Append(term, kind, payload);
         }
 
         return null;
     }
 
-    /// <summary>Reads consecutive values. Past the end it returns zeros and sets <see cref="IsBroken"/>.</summary>
-    private ref struct BodyReader(ReadOnlySpan<byte> body)
+    private void Append(Term term, EntryKind kind, ReadOnlySpan<byte> payload)
     {
-        private ReadOnlySpan<byte> _left = body;
-
-        internal bool IsBroken { get; private set; }
-
-        internal readonly int Left => _left.Length;
-
-        internal readonly bool IsAtEnd => !IsBroken && _left.IsEmpty;
-
-        internal ReadOnlySpan<byte> Bytes(int count)
+        _loadedBytes += payload.Length + LogBudget.EntryOverheadBytes;
+        if (_outline is null && _loadedBytes > paging?.Budget.Tail)
         {
-            if (count < 0 || count > _left.Length)
-            {
-                IsBroken = true;
-                return default;
-            }
-
-            ReadOnlySpan<byte> bytes = _left[..count];
-            _left = _left[count..];
-            return bytes;
+            Unload();
         }
 
-        internal byte Byte() => Bytes(1) is [byte value] ? value : (byte)0;
+        _count++;
+        _outline?.Append(LastIndex, term, payload.Length);
+        if (_outline is null || paging!.IsLandmark(kind, payload))
+        {
+            _entries.Add(new(LastIndex, term, kind, _copier.Copy(payload)));
+        }
+    }
 
-        internal ushort UInt16() => Bytes(2) is { Length: 2 } b ? BinaryPrimitives.ReadUInt16LittleEndian(b) : (ushort)0;
-
-        internal int Int32() => Bytes(4) is { Length: 4 } b ? BinaryPrimitives.ReadInt32LittleEndian(b) : 0;
-
-        internal ulong UInt64() => Bytes(8) is { Length: 8 } b ? BinaryPrimitives.ReadUInt64LittleEndian(b) : 0;
+    private void Unload()
+    {
+        LogOutline outline = _outline = new();
+        _entries.ForEach(entry => outline.Append(entry.Index, entry.Term, entry.Payload.Length));
+        _entries.RemoveAll(entry => !paging!.IsLandmark(entry.Kind, entry.Payload.Span));
+        _entries.TrimExcess();
     }
 }

@@ -16,14 +16,15 @@ public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 /// It does no I/O; its caller reads the files and passes the bytes.
 /// </summary>
 /// <param name="requested">The server that the log must belong to; none to accept any.</param>
-internal sealed class SegmentChain(ServerId requested = default)
+/// <param name="paging">Limits the entries that are loaded; null to load all.</param>
+internal sealed class SegmentChain(ServerId requested = default, LogPaging? paging = null)
 {
     private readonly List<ulong> _numbers = [];
     private int _at;
     private SegmentEnd _lastEnd;
 
     /// <summary>The state read so far.</summary>
-    internal LogReplay Replay { get; } = new();
+    internal LogReplay Replay { get; } = new(paging);
 
     /// <summary>The server that the log belongs to; known once the first segment was read.</summary>
     internal ServerId Id { get; private set; }
@@ -39,6 +40,9 @@ internal sealed class SegmentChain(ServerId requested = default)
 
     /// <summary>The segment to read next.</summary>
     internal FileId File => LogFormat.NameOf(_numbers[_at]);
+
+    /// <summary>The number of that segment.</summary>
+    internal ulong Number => _numbers[_at];
 
     /// <summary>Whether that segment is the last one.</summary>
     internal bool IsLast => _at == _numbers.Count - 1;

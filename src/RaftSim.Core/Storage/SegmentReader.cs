@@ -82,6 +82,12 @@ internal static class SegmentReader
             return $"found frame {header.Ordinal} of kind {(byte)header.Kind}, expected frame {ordinal}";
         }
 
+        return CheckBody(rest, header);
+    }
+
+    /// <summary>Returns what is wrong with the body of the frame at the start of some bytes; null if it is valid.</summary>
+    internal static string? CheckBody(ReadOnlySpan<byte> rest, in FrameHeader header)
+    {
         if (header.BodyLength < 0
             || header.BodyLength > Limits.LogFrameBytesMax
             || LogFormat.FrameBytes(header.BodyLength) > rest.Length)

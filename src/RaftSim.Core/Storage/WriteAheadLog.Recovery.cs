@@ -54,7 +54,7 @@ public sealed partial class WriteAheadLog
             }
         }
 
-        _chain = new(_options.RequestedId);
+        _chain = new(_options.RequestedId, _options.Paging);
         if (!_chain.AcceptNames(files))
         {
             Refuse();
@@ -100,7 +100,7 @@ public sealed partial class WriteAheadLog
     private void ReadSegment(long length)
     {
         bool isGood = _chain.AcceptSegment(
-            _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end);
+            _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end, Place);
         Id = _chain.Id;
         Disk = _chain.Disk;
         _segments.Add((header.Number, header.Before.HeldThrough));
@@ -121,6 +121,12 @@ public sealed partial class WriteAheadLog
             _chain.GoOn();
             BeginReading();
         }
+    }
+
+    private void Place(int offset)
+    {
+        LogReplay replay = _chain.Replay;
+        _pages.Extents.Add(new(_chain.Number, offset, offset + replay.FrameBytes, replay.AppendedFrom, replay.LastIndex));
     }
 
     // Repairs three things before anything builds on the log. Frames not proven to be synced may exist only in the page

@@ -111,6 +111,7 @@ public sealed partial class WriteAheadLog
 
     private void WriteFrames(int count, int bytes)
     {
+        _writing.Place(count, _number, _position, _pages.Extents);
         ReadOnlyMemory<byte> data = _writing.Take(
             count, _nextOrdinal, _syncedThrough, _filled, _salt, _position, out FrameBuffer.Frame last);
         Submit(Purpose.Step, DiskOpKind.Write, _file, offset: _position, data: data);

@@ -21,7 +21,15 @@ public sealed record WriteAheadLogOptions
     /// caller after the other, that would be a mark for each batch.
     /// </summary>
     internal bool MarksOnRequest { get; init; }
+
+    /// <summary>Set if the owner reads entries back, so that a start need not load all of them.</summary>
+    internal LogPaging? Paging { get; init; }
 }
+
+/// <summary>How much of a log is kept in memory.</summary>
+/// <param name="Budget">The memory for entries.</param>
+/// <param name="IsLandmark">Whether an entry of this kind and payload is loaded at a start in any case.</param>
+internal sealed record LogPaging(LogBudget Budget, Func<EntryKind, ReadOnlySpan<byte>, bool> IsLandmark);
 
 /// <summary>The kinds of event that a write-ahead log raises.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -72,6 +80,7 @@ public sealed partial class WriteAheadLog
 
     private readonly IDisk _disk;
     private readonly WriteAheadLogOptions _options;
+    private readonly PageReader _pages;
     private readonly Queue<WriteAheadLogEvent> _events = new();
     private readonly Queue<Operation> _operations = new();
     private FrameBuffer _writing = new();
@@ -107,6 +116,7 @@ public sealed partial class WriteAheadLog
 
         _disk = disk;
         _options = options;
+        _pages = new PageReader((options.Paging?.Budget ?? LogBudget.Unlimited).Page);
     }
 
     private enum Phase : byte
@@ -135,6 +145,7 @@ public sealed partial class WriteAheadLog
         Activate,
         Mark,
         Delete,
+        Page,
     }
 
     /// <summary>The server's id, known after opening; none before.</summary>
@@ -194,6 +205,21 @@ public sealed partial class WriteAheadLog
     public void Flush() => Advance();
 
     /// <summary>
+    /// Starts to read a page of durable entries back, from the first index to at most the last. Damage makes the log fail.
+    /// </summary>
+    internal void ReadPage(LogIndex first, LogIndex last)
+    {
+        if (_phase == Phase.Open)
+        {
+            (FileId file, long offset, Memory<byte> buffer) = _pages.Begin(first, last);
+            Submit(Purpose.Page, DiskOpKind.Read, file, offset: offset, buffer: buffer);
+        }
+    }
+
+    /// <inheritdoc cref="PageReader.Take"/>
+    internal LogEntry[]? TakePage() => _pages.Take();
+
+    /// <summary>
     /// Deletes the segments that contain only entries up to <paramref name="through"/>, because a durable snapshot covers them.
     /// </summary>
     public void Release(LogIndex through)
@@ -205,6 +231,7 @@ public sealed partial class WriteAheadLog
         }
 
         _segments.RemoveRange(0, Math.Max(keep, 0));
+        _pages.Extents.Release(through);
         DeleteReleased();
     }
 
@@ -292,6 +319,9 @@ public sealed partial class WriteAheadLog
             case Purpose.Delete:
                 _isDeleting = false;
                 DeleteReleased();
+                break;
+            case Purpose.Page when _pages.End(Disk, (int)completion.Length) is { } damage:
+                Fail($"{damage}");
                 break;
         }
     }

@@ -108,6 +108,31 @@ internal static class CommandWire
         return version == 0 ? command : command with { RequiredVersion = (int)Math.Min(version, int.MaxValue) };
     }
 
+    /// <summary>Whether an encoded command is a <see cref="SkipCommand"/>. It is much faster than decoding.</summary>
+    public static bool IsSkip(ReadOnlySpan<byte> encoded)
+    {
+        try
+        {
+            ProtoReader reader = new(encoded is [WireCodec.Version, .. var fields] ? fields : default);
+            while (reader.Next(out int field))
+            {
+                if (field == Skipped)
+                {
+                    return true;
+                }
+
+                reader.Skip();
+            }
+
+            return false;
+        }
+        catch (WireFormatException)
+        {
+            // The server reports such a command when it has to apply it.
+            return false;
+        }
+    }
+
     private static ClusterCommand ReadBody(int field, ReadOnlyMemory<byte> body, CommandId id, WallTime stamp, Duration at)
     {
         switch (field)

@@ -226,6 +226,13 @@ public sealed class RaftServerOptions
         set => _server = _server with { SegmentBytes = value };
     }
 
+    /// <inheritdoc cref="ServerOptions.LogMemoryBytes"/>
+    public long LogMemoryBytes
+    {
+        get => _server.LogMemoryBytes;
+        set => _server = _server with { LogMemoryBytes = value };
+    }
+
     /// <inheritdoc cref="ServerOptions.SnapshotEntries"/>
     public ulong SnapshotEntries
     {

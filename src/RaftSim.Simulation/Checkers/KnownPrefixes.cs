@@ -8,6 +8,22 @@ internal sealed class KnownPrefixes
 {
     private readonly PagedList<Known> _known = new();
 
+    // The entries that another one has replaced in that list, by the hash of the prefix before them and their term.
+    private readonly Lookup<(ulong Before, Term Term), LogEntry> _replaced = new();
+
+    /// <summary>Finds the entry of a term that any log has had after a prefix.</summary>
+    public bool TryFind(ulong before, LogIndex index, Term term, out LogEntry entry)
+    {
+        int position = checked((int)index.Value - 1);
+        if (position < _known.Count && _known[position].Before == before && _known[position].Entry.Term == term)
+        {
+            entry = _known[position].Entry;
+            return true;
+        }
+
+        return _replaced.TryFind((before, term), out entry);
+    }
+
     /// <summary>Returns the same as <see cref="ReplicaLog.Hash"/>.</summary>
     public ulong Hash(ulong before, in LogEntry entry)
     {
@@ -19,6 +35,8 @@ internal sealed class KnownPrefixes
             {
                 return known.Prefix;
             }
+
+            _replaced[(known.Before, known.Entry.Term)] = known.Entry;
         }
 
         ulong prefix = ReplicaLog.Hash(before, entry);

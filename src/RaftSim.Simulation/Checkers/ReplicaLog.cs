@@ -61,7 +61,7 @@ public sealed class ReplicaLog
     {
         LogPosition start = now.LogStart;
         LogIndex same = LogIndex.Min(now.LastIndex, LastIndex);
-        while (same > start.Index && !IsSame(node.EntryAt(same), At(same).Entry))
+        while (same > start.Index && !IsSameAt(node, same))
         {
             same = same.Previous;
         }
@@ -79,7 +79,7 @@ public sealed class ReplicaLog
         TruncateFrom(same.Next);
         for (LogIndex index = same.Next; index <= now.LastIndex; index = index.Next)
         {
-            Append(index <= start.Index ? history.EntryAt(index) : node.EntryAt(index));
+            Append(index <= start.Index ? history.EntryAt(index) : NextOf(node, now.Self));
         }
 
         return same.Next;
@@ -95,7 +95,7 @@ public sealed class ReplicaLog
         }
 
         index = index.Next;
-        while (index <= now.LastIndex && index <= LastIndex && IsSame(node.EntryAt(index), At(index).Entry))
+        while (index <= now.LastIndex && index <= LastIndex && IsSameAt(node, index))
         {
             index = index.Next;
         }
@@ -108,6 +108,25 @@ public sealed class ReplicaLog
         && left.Term == right.Term
         && left.Kind == right.Kind
         && (left.Payload.Equals(right.Payload) || left.Payload.Span.SequenceEqual(right.Payload.Span));
+
+    // The content of an entry that is only on the disk is compared when the server sends or applies it.
+    private bool IsSameAt(RaftNode node, LogIndex index) =>
+        index > node.UnloadedThrough ? IsSame(node.EntryAt(index), At(index).Entry) : node.TermAt(index) == TermAt(index);
+
+    // A server that has restarted may not load its log. Some server had each of its entries in memory before.
+    private LogEntry NextOf(RaftNode node, ServerId server)
+    {
+        LogIndex index = LastIndex.Next;
+        if (index > node.UnloadedThrough)
+        {
+            return node.EntryAt(index);
+        }
+
+        return _known is not null && _known.TryFind(HashAt(LastIndex), index, node.TermAt(index), out LogEntry entry)
+            ? entry
+            : throw new ViolationException(
+                "log-matching", $"{server} has term {node.TermAt(index)} at index {index}, but no log had such an entry there");
+    }
 
     private ref readonly Record At(LogIndex index) => ref _records[checked((int)index.Value - 1)];
 

@@ -184,6 +184,7 @@ public sealed partial class SimWorld
         new CallersAnswered(ClockOf, number => At(number).Options.ElectionTimeout, IsApplying),
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
+        new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this),
         _reconnections = new Reconnections(this), .. StartJobs(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,

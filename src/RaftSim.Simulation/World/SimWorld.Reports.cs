@@ -140,6 +140,7 @@ public sealed partial class SimWorld
             string.Create(culture, $"log segments of {options.SegmentBytes} bytes, appends of up to {options.AppendEntriesMax} "
                 + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
             string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
+            string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
             string.Create(culture, $"fault duration {FaultInjector.SpanOf(Seed, _plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),

@@ -175,6 +175,9 @@ public sealed partial class SimWorld
         ServerOptions limited = options with
         {
             SegmentBytes = 4L << (10 + draw.Below(SwarmKey.SegmentBytes, 5)),
+            LogMemoryBytes = draw.PerMille(SwarmKey.PagesLog, 400)
+                ? 4L << (10 + draw.Below(SwarmKey.LogMemoryBytes, 4))
+                : options.LogMemoryBytes,
             InitialAutopilot = options.InitialAutopilot with
             {
                 MinQuorum = draw.PerMille(SwarmKey.HasMinQuorum, 500) ? draw.Below(SwarmKey.MinQuorum, 6UL) : 0UL,

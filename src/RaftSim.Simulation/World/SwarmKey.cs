@@ -37,4 +37,6 @@ internal static class SwarmKey
     public const ushort MinQuorum = 38;
     public const ushort CopiesOnWrite = 40;
     public const ushort HasLull = 41;
+    public const ushort PagesLog = 60;
+    public const ushort LogMemoryBytes = 61;
 }

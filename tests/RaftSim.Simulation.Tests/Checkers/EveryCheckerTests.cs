@@ -39,6 +39,7 @@ public sealed class EveryCheckerTests
         ["liveness"] = typeof(PlantedDefectTests),
         ["liveness-under-faults"] = typeof(LivenessUnderFaultsTests),
         ["log-matching"] = typeof(RaftCheckerTests),
+        ["log-memory"] = typeof(PagedLogTests),
         ["never-struck"] = typeof(SwarmTests),
         ["no-exceptions"] = typeof(BrokenWorldTests),
         ["no-fatal"] = typeof(PlantedDefectTests),

@@ -18,7 +18,7 @@ public sealed class IndependentCheckerTests
         "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
         "IStateMachine.get_WakeAt",
-        "RaftNode.EntryAt",
+        "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_EntriesInMemory", "RaftNode.get_UnloadedThrough",
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
         "ServerNode.get_State",

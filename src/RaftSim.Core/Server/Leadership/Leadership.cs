@@ -68,6 +68,7 @@ internal sealed class Leadership
         _runner.Stop();
         RestoreSteps.Stop();
         _ticks.Stop();
+        Proposer.Stop();
         (Term, _isReady, _isInitializing) = (leads, false, false);
         if (leads is not null)
         {
@@ -81,7 +82,7 @@ internal sealed class Leadership
     /// <summary>Returns true once in a term: when an entry of it is committed, and everything before that is applied.</summary>
     public bool TryBecomeReady(MonoTime now)
     {
-        if (_isReady || !_self.Raft.HasCommittedThisTerm)
+        if (_isReady || !(_self.BuiltIn?.HasHandedOutThisTerm ?? _self.Raft.HasCommittedThisTerm))
         {
             return false;
         }
@@ -108,6 +109,7 @@ internal sealed class Leadership
             Autopilot.Driver.Start(now);
         }
 
+        acted |= Proposer.ProposeHeldBack(now);
         acted |= RestoreSteps.AbandonIfIdle(now);
         acted |= _isReady && _ticks.ProposeIfDue(now);
         acted |= _isReady && CorrectAddresses(now);

@@ -15,8 +15,58 @@ internal sealed class Proposer(
     private MonoTime _clusterTimeAt;
     private Term _clusterTimeIn;
 
+    // Commands that wait, in order of arrival, until the disk has taken earlier ones.
+    private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
+
+    /// <summary>The answer to a command for which there is no room.</summary>
+    public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
+
+    private bool HasRoom => self.BuiltIn is not { HasRoom: false };
+
     /// <summary>Proposes the command of a caller. If the consensus cannot accept it yet, the request waits.</summary>
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
+    {
+        if (_heldBack.Count == 0 && HasRoom)
+        {
+            ProposeNow(pending, command, now);
+        }
+        else
+        {
+            pending.IsHeldBack = true;
+            _heldBack.Enqueue((pending, command));
+        }
+    }
+
+    /// <summary>Proposes the commands that were held back, as far as there is room. Returns whether there was one.</summary>
+    public bool ProposeHeldBack(MonoTime now)
+    {
+        bool acted = false;
+        while (_heldBack.Count > 0 && HasRoom)
+        {
+            (PendingRequest pending, ClusterCommand command) = _heldBack.Dequeue();
+            pending.IsHeldBack = false;
+
+            // Its time may be up.
+            if (callers.Pending.Find(pending.Command) == pending)
+            {
+                ProposeNow(pending, command, now);
+                acted = true;
+            }
+        }
+
+        return acted;
+    }
+
+    /// <summary>Leaves the commands that were held back to the next leader, because the term has ended.</summary>
+    public void Stop()
+    {
+        while (_heldBack.TryDequeue(out (PendingRequest Pending, ClusterCommand) held))
+        {
+            held.Pending.IsHeldBack = false;
+        }
+    }
+
+    private void ProposeNow(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every command of a caller enters the log here, whatever was checked before.
         if (gate.Objection(pending, ref command) is { } refusal)
@@ -39,7 +89,7 @@ internal sealed class Proposer(
                 callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 break;
             case ProposeResult.Busy:
-                callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, "too many commands are waiting to be committed"));
+                callers.Complete(pending, Busy);
                 break;
             default:
                 pending.Obstacle = null;

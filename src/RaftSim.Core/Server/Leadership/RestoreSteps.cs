@@ -31,7 +31,8 @@ internal sealed class RestoreSteps(
 
         if (request.Step.Verb == RestoreVerb.Commit && !restores.IsVerified(request.Step.Restore, out ErrorReply? refusal))
         {
-            if (refusal is not null)
+            // The step that verifies may be among committed entries that wait to be handed out.
+            if (refusal is not null && self.BuiltIn is not { IsHoldingCommitted: true })
             {
                 callers.Complete(pending, refusal);
             }

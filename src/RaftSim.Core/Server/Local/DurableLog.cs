@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
-/// <summary>Connects the consensus to the write-ahead log: recovery, durable writes, compaction and a full disk.</summary>
+/// <summary>Connects the consensus to the write-ahead log: recovery, writes, reads, compaction and a full disk.</summary>
 internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shutdown, Identities identities, IDisk disk)
 {
     // The batch that forms a cluster comes before all batches of the Raft engine, so their numbers are increased by one.
@@ -12,6 +12,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     {
         SegmentBytes = self.Options.SegmentBytes,
         MarksOnRequest = true,
+        Paging = self.HasOtherEngine ? null : new LogPaging(self.Options.Raft.Budget, IsLandmark),
         RequestedId = self.Options.Id,
         NewId = identities.NewServerId(),
         NewDisk = identities.NewDiskId(),
@@ -47,8 +48,11 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     /// <summary>Adds a batch of the consensus to the next group commit.</summary>
-    public void Append(in LogBatch batch) =>
+    public void Append(in LogBatch batch)
+    {
         _wal.Append(batch with { Sequence = batch.Sequence + FormingSequence, Cluster = self.TakeUnsavedCluster() });
+        self.Skips.Ahead.Note(batch);
+    }
 
     /// <summary>Starts the group commit. Entries that the consensus has dropped are in a snapshot, so they can go.</summary>
     public void Flush()
@@ -61,6 +65,10 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         }
 
         _wal.Flush();
+        if (self.BuiltIn is { } raft && raft.TryTakeRead(out LogIndex first, out LogIndex last))
+        {
+            _wal.ReadPage(first, last);
+        }
     }
 
     /// <inheritdoc cref="WriteAheadLog.MarkIfIdle"/>
@@ -71,6 +79,10 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     {
         _wal.Complete(completion);
         self.Identify(_wal.Id, _wal.Disk);
+        if (_wal.TakePage() is { } page)
+        {
+            self.BuiltIn!.ReadCompleted(page);
+        }
     }
 
     /// <summary>
@@ -85,6 +97,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
             switch (logEvent.Kind)
             {
                 case WriteAheadLogEventKind.Opened:
+                    self.Skips.Ahead.Note(_wal.Recovered);
                     return true;
                 case WriteAheadLogEventKind.Durable when _forming is not null:
                     (formed, _forming) = (_forming, null);
@@ -122,6 +135,9 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
             _wal.RetrySpace();
         }
     }
+
+    private static bool IsLandmark(EntryKind kind, ReadOnlySpan<byte> payload) =>
+        kind == EntryKind.Configuration || SkipsAhead.IsSkip(kind, payload);
 
     // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write
     // gives up its leadership, like one with a hanging disk.

@@ -55,6 +55,9 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>Why the request waits, if the reason is not a missing leader.</summary>
     public string? Obstacle { get; set; }
 
+    /// <summary>Whether the request's command waits on this leader until there is room in the log.</summary>
+    public bool IsHeldBack { get; set; }
+
     /// <summary>When the request was sent to the leader.</summary>
     public MonoTime SentAt { get; set; }
 

@@ -10,6 +10,9 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
     private readonly Lookup<ulong, PendingRequest> _reads = new();
     private readonly Queue<ReadReady> _confirmed = new();
 
+    // Confirmed reads that wait for committed entries, because those are handed out only as fast as they are applied.
+    private readonly Queue<PendingRequest> _early = new();
+
     /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
     public void Begin(PendingRequest pending, MonoTime now)
     {
@@ -42,15 +45,31 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
         }
     }
 
-    /// <summary>Returns the next confirmed read that is still awaited; <see langword="null"/> after the last one.</summary>
-    public PendingRequest? NextConfirmed()
+    /// <summary>
+    /// Returns the next confirmed read that is still awaited and can be answered, given the last entry that was handed out;
+    /// <see langword="null"/> after the last one.
+    /// </summary>
+    public PendingRequest? NextConfirmed(LogIndex submitted)
     {
+        while (_early.TryPeek(out PendingRequest? early) && (early.Index <= submitted || early.Stage != PendingStage.Reading))
+        {
+            if (_early.Dequeue().Stage == PendingStage.Reading)
+            {
+                return early;
+            }
+        }
+
         while (_confirmed.TryDequeue(out ReadReady read))
         {
             if (_reads.TryTake(read.Context, out PendingRequest pending) && pending.Stage == PendingStage.Reading)
             {
                 pending.Index = read.Index;
-                return pending;
+                if (read.Index <= submitted || !ReadsState(pending.Request))
+                {
+                    return pending;
+                }
+
+                _early.Enqueue(pending);
             }
         }
 
@@ -65,7 +84,11 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
         requests.Of(PendingStage.Reading).ForEach(requests.MarkWaiting);
         _reads.Clear();
         _confirmed.Clear();
+        _early.Clear();
     }
+
+    private static bool ReadsState(ServerRequest request) =>
+        request is not (ReadIndexRequest or QueryRequest { TakesReadIndex: true } or GetRaftConfigurationRequest);
 
     // As with the answer to a heartbeat, neither a server with a new disk nor a copy of a server speaks for the configured one.
     private bool IsFromItsPlace(in ForwardOrigin by) => self.Raft.Configuration.TryFind(by.Id, out ConfiguredServer server)

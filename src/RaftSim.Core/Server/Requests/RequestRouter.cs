@@ -169,7 +169,7 @@ internal sealed class RequestRouter(
     /// <summary>Answers the reads that a majority has confirmed.</summary>
     public void AnswerReads()
     {
-        while (reads.NextConfirmed() is { } pending)
+        while (reads.NextConfirmed(applier.Submitted) is { } pending)
         {
             table.AnswerNow(pending);
         }

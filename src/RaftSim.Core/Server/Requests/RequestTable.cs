@@ -43,6 +43,11 @@ internal sealed class RequestTable(
     /// <summary>Serves a request on the leader. One that cannot be served yet stays waiting.</summary>
     public void Execute(PendingRequest pending, MonoTime now)
     {
+        if (pending.IsHeldBack)
+        {
+            return;
+        }
+
         Proposer proposer = leadership.Proposer;
         (CommandId id, WallTime time) = (pending.Command, self.WallTimeAt(now));
         switch (pending.Request)
@@ -130,8 +135,12 @@ internal sealed class RequestTable(
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
 
     /// <summary>Returns what a request has achieved when its time is up; <see langword="null"/> for most kinds.</summary>
-    public ServerReply? PartialResult(PendingRequest pending) =>
-        pending.Join is { } attempt ? discovery.Joining.Conclude(attempt) : null;
+    public ServerReply? PartialResult(PendingRequest pending) => pending switch
+    {
+        { Join: { } attempt } => discovery.Joining.Conclude(attempt),
+        { IsHeldBack: true } => Proposer.Busy,
+        _ => null,
+    };
 
     /// <summary>Returns the answer when no leader was found: Nomad's text, with the causes for a caller that asks why.</summary>
     public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>

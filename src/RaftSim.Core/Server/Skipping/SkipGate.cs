@@ -73,6 +73,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             return;
         }
 
+        Hear(State.Ahead.TakeCommitted(self.Raft));
         State.Awaited = null;
         while (_jobs.TryPeek(out Job job) && (State.Awaited = FirstUndecided(job.Entries.Span)) is null)
         {

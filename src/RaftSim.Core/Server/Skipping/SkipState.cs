@@ -11,4 +11,7 @@ internal sealed class SkipState
 
     /// <summary>The skip from this server's settings before which its state machine waits, if any.</summary>
     public Skip? Awaited { get; set; }
+
+    /// <summary>The skips in the log that this server has not reached.</summary>
+    public SkipsAhead Ahead { get; } = new();
 }

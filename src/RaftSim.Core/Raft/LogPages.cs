@@ -1,0 +1,86 @@
+namespace RaftSim.Raft;
+
+/// <summary>
+/// Entries that were read back from the disk, and the requests for more. One read is under way at a time, and requests are
+/// served in order, so every reader makes progress however few pages fit.
+/// </summary>
+/// <param name="bytesMax">What all pages may cost. The newest one is always kept.</param>
+internal sealed class LogPages(long bytesMax)
+{
+    private readonly List<(LogEntry[] Entries, long Bytes)> _pages = [];
+    private readonly Queue<LogIndex> _wanted = new();
+    private long _bytes;
+    private LogIndex? _reading;
+    private bool _isReadStale;
+
+    /// <summary>The pages in memory.</summary>
+    public IEnumerable<ReadOnlyMemory<LogEntry>> All => _pages.Select(static page => (ReadOnlyMemory<LogEntry>)page.Entries);
+
+    /// <summary>Returns entries from an index on. If none is in memory, returns none and requests them.</summary>
+    public ReadOnlyMemory<LogEntry> FindOrRequest(LogIndex first)
+    {
+        ReadOnlyMemory<LogEntry> found = Find(first);
+        if (found.IsEmpty && first != _reading && !_wanted.Contains(first))
+        {
+            _wanted.Enqueue(first);
+        }
+
+        return found;
+    }
+
+    /// <summary>Begins the next read within the given indexes, if one is wanted and none is under way.</summary>
+    public bool TryBeginRead(LogIndex after, LogIndex last, out LogIndex first)
+    {
+        first = default;
+        while (_reading is null && _wanted.TryDequeue(out first))
+        {
+            if (first > after && first <= last && Find(first).IsEmpty)
+            {
+                (_reading, _isReadStale) = (first, false);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Ends the read. Returns false if its entries are dropped, because the log may have changed there.</summary>
+    public bool EndRead(LogEntry[] entries)
+    {
+        Invariant.Require(entries.Length > 0 && entries[0].Index == _reading, "a page must begin at the requested index");
+        _reading = null;
+        if (_isReadStale)
+        {
+            return false;
+        }
+
+        long bytes = LogBudget.CostOf(entries);
+        _pages.Add((entries, bytes));
+        for (_bytes += bytes; _bytes > bytesMax && _pages.Count > 1; _pages.RemoveAt(0))
+        {
+            _bytes -= _pages[0].Bytes;
+        }
+
+        return true;
+    }
+
+    /// <summary>Drops all pages, including the one that is being read.</summary>
+    public void Clear()
+    {
+        _pages.Clear();
+        (_bytes, _isReadStale) = (0, true);
+    }
+
+    private ReadOnlyMemory<LogEntry> Find(LogIndex first)
+    {
+        foreach ((LogEntry[] entries, _) in _pages)
+        {
+            if (entries[0].Index <= first && first <= entries[^1].Index)
+            {
+                return entries.AsMemory((int)(first - entries[0].Index));
+            }
+        }
+
+        return default;
+    }
+}

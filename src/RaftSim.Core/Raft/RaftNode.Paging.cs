@@ -1,0 +1,39 @@
+namespace RaftSim.Raft;
+
+// The log in memory has a budget, and the shell reads older entries back from the disk. What could break, and why it does not:
+// 1. An entry is lost. It leaves the memory only when it is durable, and its segment stays until the log starts after it.
+// 2. Log Matching and State Machine Safety, if a replaced entry is sent or applied. A truncation or restart drops all pages,
+//    including one that is being read, and each entry that is read must have the term that this log has there.
+// 3. Elections and the commit rule. They need only terms and configurations, which always stay in memory.
+// 4. Linearizability, because committed entries are handed out later than reads are confirmed. A read waits for its index, and a
+//    new leader acts only once it has been handed an entry of its term (Reads, Leadership).
+// 5. Liveness, if an entry is larger than its share of the budget. Every share takes at least one entry.
+public sealed partial class RaftNode
+{
+    /// <summary>Whether this server's disk has kept up, so that more commands may be proposed within the budget.</summary>
+    internal bool HasRoom => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
+
+    /// <summary>Whether this server leads, and has handed out an entry of its term.</summary>
+    internal bool HasHandedOutThisTerm => _role == RaftRole.Leader && _handedOut >= _termStart;
+
+    /// <summary>Whether committed entries wait for the state machine or the disk before they are handed out.</summary>
+    internal bool IsHoldingCommitted => _handedOut < _commit;
+
+    /// <summary>The last index whose entry is only on the disk; <see cref="EntryAt"/> returns later ones.</summary>
+    internal LogIndex UnloadedThrough => _log.UnloadedThrough;
+
+    /// <summary>All entries that the log keeps in memory.</summary>
+    internal IEnumerable<ReadOnlyMemory<LogEntry>> EntriesInMemory => _log.InMemory;
+
+    /// <summary>Returns durable entries to read back. Answer with <see cref="ReadCompleted"/>.</summary>
+    internal bool TryTakeRead(out LogIndex first, out LogIndex last) => _log.TryBeginRead(out first, out last);
+
+    /// <summary>Takes the first entries of those that <see cref="TryTakeRead"/> has asked for; at least one.</summary>
+    internal void ReadCompleted(LogEntry[] entries)
+    {
+        _log.EndRead(entries);
+
+        // Any follower may have waited for them.
+        _sentUpTo = default;
+    }
+}

@@ -1,0 +1,59 @@
+using RaftSim.Raft;
+using RaftSim.Wire;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Finds agreed skips in the part of the log that has not been handed out. Only a few entries wait for the state machine at a
+/// time, so a <see cref="SkipCommand"/> would otherwise be stuck after the command that it skips.
+/// </summary>
+internal sealed class SkipsAhead
+{
+    private readonly List<LogEntry> _entries = [];
+
+    /// <summary>Whether an entry is a <see cref="SkipCommand"/>.</summary>
+    public static bool IsSkip(EntryKind kind, ReadOnlySpan<byte> payload) =>
+        kind == EntryKind.Command && CommandWire.IsSkip(payload);
+
+    /// <summary>Looks at the entries of a log that was just opened.</summary>
+    public void Note(RecoveredState recovered) =>
+        _entries.AddRange(recovered.Loaded.Where(static entry => IsSkip(entry.Kind, entry.Payload.Span)));
+
+    /// <summary>Looks at the entries of a batch.</summary>
+    public void Note(in LogBatch batch)
+    {
+        foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
+        {
+            foreach (ref readonly LogEntry entry in slice.Span)
+            {
+                if (IsSkip(entry.Kind, entry.Payload.Span))
+                {
+                    _entries.Add(entry);
+                }
+            }
+        }
+    }
+
+    /// <summary>Takes the skips that were committed since the last call.</summary>
+    public Skip[] TakeCommitted(IConsensus raft)
+    {
+        Skip[] committed = [];
+        for (int i = _entries.Count - 1; i >= 0; i--)
+        {
+            LogEntry entry = _entries[i];
+            if (entry.Index > raft.Commit)
+            {
+                continue;
+            }
+
+            // Another entry may have replaced it.
+            _entries.RemoveAt(i);
+            if (entry.Index > raft.LogStart.Index && raft.IsOfTerm(entry.Index, entry.Term))
+            {
+                committed = [((SkipCommand)WireCodec.DecodeCommand(entry.Payload)).Skip, .. committed];
+            }
+        }
+
+        return committed;
+    }
+}

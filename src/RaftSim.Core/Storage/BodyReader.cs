@@ -1,0 +1,36 @@
+using System.Buffers.Binary;
+
+namespace RaftSim.Storage;
+
+/// <summary>Reads the values in the body of a frame. Past the end it returns zeros and sets <see cref="IsBroken"/>.</summary>
+internal ref struct BodyReader(ReadOnlySpan<byte> body)
+{
+    private ReadOnlySpan<byte> _left = body;
+
+    internal bool IsBroken { get; private set; }
+
+    internal readonly int Left => _left.Length;
+
+    internal readonly bool IsAtEnd => !IsBroken && _left.IsEmpty;
+
+    internal ReadOnlySpan<byte> Bytes(int count)
+    {
+        if (count < 0 || count > _left.Length)
+        {
+            IsBroken = true;
+            return default;
+        }
+
+        ReadOnlySpan<byte> bytes = _left[..count];
+        _left = _left[count..];
+        return bytes;
+    }
+
+    internal byte Byte() => Bytes(1) is [byte value] ? value : (byte)0;
+
+    internal ushort UInt16() => Bytes(2) is { Length: 2 } b ? BinaryPrimitives.ReadUInt16LittleEndian(b) : (ushort)0;
+
+    internal int Int32() => Bytes(4) is { Length: 4 } b ? BinaryPrimitives.ReadInt32LittleEndian(b) : 0;
+
+    internal ulong UInt64() => Bytes(8) is { Length: 8 } b ? BinaryPrimitives.ReadUInt64LittleEndian(b) : 0;
+}

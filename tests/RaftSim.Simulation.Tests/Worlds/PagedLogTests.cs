@@ -1,0 +1,175 @@
+using System.Buffers;
+using RaftSim.Conformance;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>Tests servers whose log is much larger than its memory. Every world checks the bound.</summary>
+public sealed class PagedLogTests
+{
+    private const int MemoryBytes = 4 << 10;
+    private const int Commands = 200;
+
+    private static readonly byte[] _fatal = [0];
+    private static readonly Duration _patience = Duration.Seconds(30);
+
+    // Goal: without any snapshot, a follower that was down gets the whole log from the leader's disk.
+    [Fact]
+    public void A_follower_that_was_down_catches_up_from_the_disk()
+    {
+        SimWorld world = WorldOf(new SimOptions());
+        int leader = world.AwaitLeader();
+        int follower = (leader + 1) % 3;
+        world.Crash(follower);
+        Write(world, leader);
+        Assert.True(world.Node(leader).Raft!.UnloadedThrough.Value > Commands / 2);
+
+        world.Restart(follower);
+
+        Assert.True(world.RunUntil(() => CountOf(world, follower) == Commands, _patience));
+    }
+
+    // Goal: servers start without loading their logs, and the first read still sees every command.
+    [Fact]
+    public void A_read_after_a_restart_waits_until_the_log_is_applied()
+    {
+        SimWorld world = WorldOf(new SimOptions { ApplyMean = Duration.Milliseconds(5) });
+        Write(world, world.AwaitLeader());
+        LogIndex written = world.Committed;
+        RestartAll(world);
+        Assert.True(world.RunUntil(() => world.Leader is int next && world.Node(next).Raft!.HasCommittedThisTerm, _patience));
+        int leader = world.Leader!.Value;
+        Assert.True(world.Node(leader).Raft!.Status.HandedOut < written);
+
+        SimRequest read = world.Request(leader, new QueryRequest(default));
+
+        Assert.True(world.RunUntil(() => read.IsOver, _patience));
+        Assert.True(Assert.IsType<QueryReply>(read.Reply).Index >= written);
+    }
+
+    // Goal: commands that do not fit into the memory at once wait, and keep their order, even if each is larger than the bound.
+    [Theory]
+    [InlineData(100)]
+    [InlineData(2 * MemoryBytes)]
+    public void A_burst_of_commands_is_held_back_in_order(int bytes)
+    {
+        SimWorld world = WorldOf(new SimOptions());
+
+        LogIndex[] indexes = Write(world, world.AwaitLeader(), bytes);
+
+        Assert.Equal(indexes.Order(), indexes);
+    }
+
+    // Goal: a command that finds no room in time is refused as busy, and is never applied.
+    [Fact]
+    public void A_command_that_is_held_back_for_too_long_is_refused()
+    {
+        SimWorld world = WorldOf(new SimOptions(), options => options with { RpcHoldTimeout = Duration.Milliseconds(100) });
+        int leader = world.AwaitLeader();
+        world.RunFor(Duration.Seconds(1));
+        world.StallDisk(leader, Duration.Milliseconds(400));
+        world.Propose(leader, new byte[MemoryBytes]);
+        SimRequest second = world.Propose(leader, new byte[1]);
+
+        world.RunFor(Duration.Seconds(2));
+
+        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(second.Reply).Kind);
+        Assert.Equal(1UL, CountOf(world, leader));
+    }
+
+    // Goal: a follower keeps its own bound if its disk stalls and the leader has more memory.
+    [Fact]
+    public void A_follower_drops_entries_for_which_it_has_no_room()
+    {
+        SimWorld world = new(seed: 43, servers: 3, new SimOptions
+        {
+            Configure = (server, options) => server == 2 ? options with { LogMemoryBytes = MemoryBytes } : options with
+            {
+                AppendEntriesMax = 2,
+                InflightAppendsMax = Commands,
+            },
+        });
+        int leader = world.AwaitLeader();
+        world.RunFor(_patience);
+        Assert.NotEqual(2, leader);
+        world.StallDisk(2, Duration.Seconds(2));
+
+        Write(world, leader);
+
+        Assert.True(world.RunUntil(() => CountOf(world, 2) == Commands, _patience));
+    }
+
+    // Goal: a skip takes effect although its entry is far after the fatal command, also after a start without the setting.
+    [Fact]
+    public void A_skip_is_found_beyond_the_entries_that_are_handed_out()
+    {
+        SimWorld world = WorldOf(new SimOptions { StateMachine = () => new Fragile(), FatalCommand = _fatal });
+        int leader = world.AwaitLeader();
+        world.RunFor(Duration.Seconds(1));
+        world.Propose(leader, _fatal);
+        world.Propose(leader, new byte[MemoryBytes]);
+        Assert.True(world.RunUntil(() => world.Skips.HasJudged, _patience));
+
+        world.RunFor(Duration.Seconds(10));
+        RestartAll(world);
+        int[] starts = [.. Enumerable.Range(0, 3).Select(server => world.At(server).Incarnation)];
+        Write(world, world.AwaitLeader());
+
+        Assert.Equal(starts, Enumerable.Range(0, 3).Select(server => world.At(server).Incarnation));
+    }
+
+    // Goal: all rules hold with the smallest bound under all faults, including restores and damaged disks.
+    [Fact]
+    public void The_smallest_bound_holds_under_all_faults()
+    {
+        for (int seed = 1; seed <= Repeats.Of(2, 300); seed++)
+        {
+            SimWorld.Swarm((ulong)seed, options => options with
+            {
+                Configure = (server, drawn) => options.Configure(server, drawn) with { LogMemoryBytes = MemoryBytes },
+            }).Run(Duration.Seconds(20)).RequireSuccess();
+        }
+    }
+
+    // Goal: the checker finds a server that keeps more than its bound.
+    [Fact]
+    public void A_server_beyond_its_bound_is_found()
+    {
+        SimWorld? world = null;
+        LogMemory checker = new(_ => MemoryBytes, server => world!.Node(server).Raft!);
+        world = new(seed: 43, servers: 3, new SimOptions { Checkers = [checker] });
+
+        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => Write(world, world.AwaitLeader()));
+
+        Assert.Equal("log-memory", failure.Result!.Violation!.Checker);
+    }
+
+    private static SimWorld WorldOf(SimOptions options, Func<ServerOptions, ServerOptions>? configure = null) =>
+        new(seed: 43, servers: 3, options with
+        {
+            Configure = (_, usual) => (configure?.Invoke(usual) ?? usual) with { LogMemoryBytes = MemoryBytes },
+        });
+
+    private static ulong CountOf(SimWorld world, int server) => ((TallyMachine)world.StateMachine(server)).Count;
+
+    private static LogIndex[] Write(SimWorld world, int server, int bytes = 100)
+    {
+        SimRequest[] requests = [.. Enumerable.Range(0, Commands).Select(_ => world.Propose(server, new byte[bytes]))];
+        Assert.True(world.RunUntil(() => Array.TrueForAll(requests, request => request.IsOver), _patience));
+        return Array.ConvertAll(requests, request => Assert.IsType<CommandReply>(request.Reply).Index);
+    }
+
+    private static void RestartAll(SimWorld world)
+    {
+        int[] all = [0, 1, 2];
+        Array.ForEach(all, server => world.Crash(server));
+        Array.ForEach(all, world.Restart);
+    }
+
+    private sealed class Fragile : IStateMachine
+    {
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
+            ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length);
+    }
+}
