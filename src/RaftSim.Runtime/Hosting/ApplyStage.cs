@@ -16,8 +16,11 @@ internal sealed class ApplyStage : IApplyStage
     private readonly WorkQueue<Job> _queue = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // One thread captures and releases a state, and another one reads it.
+    // One thread captures and releases states, and others read them, one at a time. A read may take long, so only the release of
+    // the same state waits for it. The first lock is taken before the second.
     private readonly Lock _reading = new();
+    private readonly Lock _sources = new();
+    private ulong _beingRead;
     private readonly Thread _thread;
     private volatile bool _isStopping;
     private volatile ChecksumReport _checksums = ChecksumReport.Empty;
@@ -106,7 +109,7 @@ internal sealed class ApplyStage : IApplyStage
         if (op.Kind == SnapshotOpKind.Read)
         {
             // Reading neither waits for commands nor delays them.
-            ThreadPool.UnsafeQueueUserWorkItem(CarryOutAlone, op, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(Read, op, preferLocal: false);
         }
         else
         {
@@ -235,7 +238,7 @@ internal sealed class ApplyStage : IApplyStage
     {
         if (op.Kind is SnapshotOpKind.Capture or SnapshotOpKind.CaptureCopy or SnapshotOpKind.Release)
         {
-            CarryOutAlone(op);
+            Report(op.Number, CaptureOrRelease(op));
         }
         else
         {
@@ -243,12 +246,38 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    private void CarryOutAlone(SnapshotOp op)
+    private SnapshotOpResult? CaptureOrRelease(SnapshotOp op)
     {
-        SnapshotOpResult? result;
+        lock (_sources)
+        {
+            if (op.Number != _beingRead)
+            {
+                return _runner.CarryOut(op);
+            }
+        }
+
         lock (_reading)
         {
-            result = _runner.CarryOut(op);
+            return _runner.CarryOut(op);
+        }
+    }
+
+    private void Read(SnapshotOp op)
+    {
+        SnapshotOpResult result;
+        lock (_reading)
+        {
+            ISnapshotSource? source;
+            lock (_sources)
+            {
+                (source, _beingRead) = (_runner.SourceOf(op.Number), op.Number);
+            }
+
+            result = _runner.Read(source, op);
+            lock (_sources)
+            {
+                _beingRead = 0;
+            }
         }
 
         Report(op.Number, result);

@@ -44,6 +44,19 @@ public sealed class AddRaftServerTests
         await app.Services.GetRequiredService<ServerHost>().Completion.WaitAsync(Quick.SafetyNet);
     }
 
+    // Goal: a state machine that is registered as one on disk is opened and closed by the server, even without a data folder.
+    [Fact]
+    public async Task A_state_machine_on_disk_is_found()
+    {
+        using FileSum machine = new();
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder();
+        builder.Services.AddSingleton<IDiskStateMachine>(machine).AddRaftServer(options => options.Name = "s1");
+        using IHost host = builder.Build();
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        Assert.True(machine.IsDisposed);
+    }
+
     // Goal: invalid settings stop the program before it opens anything, and the message names the value and the rule.
     [Fact]
     public async Task Wrong_options_fail_the_start_with_value_and_rule()

@@ -26,13 +26,38 @@ public sealed class ApplyStageTests
         await stage.Ended.WaitAsync(Quick.SafetyNet);
     }
 
+    // Goal: a slow read of one state delays neither the capture and release of another nor the commands after them.
+    [Fact]
+    public async Task Commands_do_not_wait_for_a_slow_read()
+    {
+        using BusyMachine machine = new() { ReadsSlowly = true };
+        ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
+        stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
+        await machine.HasCaptured.Task.WaitAsync(Quick.SafetyNet);
+        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
+        await machine.HasRead.Task.WaitAsync(Quick.SafetyNet);
+
+        stage.Submit(new SnapshotOp(2, SnapshotOpKind.Capture));
+        stage.Submit(new SnapshotOp(2, SnapshotOpKind.Release));
+        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
+        await machine.HasBegun.Task.WaitAsync(Quick.SafetyNet);
+
+        machine.MayEnd.Set();
+        stage.Stop();
+        await stage.Ended.WaitAsync(Quick.SafetyNet);
+    }
+
     private sealed class BusyMachine : IStateMachine, ISnapshotSource
     {
         public TaskCompletionSource HasBegun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource HasRead { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+        public TaskCompletionSource HasCaptured { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
         public ManualResetEventSlim MayEnd { get; } = new();
+
+        public bool ReadsSlowly { get; init; }
 
         public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
@@ -40,11 +65,20 @@ public sealed class ApplyStageTests
             MayEnd.Wait();
         }
 
-        public ISnapshotSource Capture() => this;
+        public ISnapshotSource Capture()
+        {
+            HasCaptured.TrySetResult();
+            return this;
+        }
 
         public int Read(Span<byte> buffer)
         {
             HasRead.TrySetResult();
+            if (ReadsSlowly)
+            {
+                MayEnd.Wait();
+            }
+
             return 0;
         }
 

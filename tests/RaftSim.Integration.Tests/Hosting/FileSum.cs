@@ -34,6 +34,9 @@ internal sealed class FileSum : IDiskStateMachine
     /// <summary>Whether it fails instead of changing its file.</summary>
     public bool Fails { get; set; }
 
+    /// <summary>Called when a restore begins.</summary>
+    public Action Restoring { get; set; } = static () => { };
+
     public LogIndex? DurableIndex => Lags ? LogIndex.Zero : null;
 
     public string SnapshotName => nameof(SumMachine);
@@ -80,7 +83,11 @@ internal sealed class FileSum : IDiskStateMachine
         return ByteSnapshot.Of((byte[])[.. BitConverter.GetBytes(_sum), .. new byte[StateBytes - sizeof(long)]]);
     }
 
-    public IDiskSnapshotSink BeginRestore() => new Sink(this);
+    public IDiskSnapshotSink BeginRestore()
+    {
+        Restoring();
+        return new Sink(this);
+    }
 
     public void Restored(LogIndex index, RestoreReason reason) => Restores.Enqueue((index, reason));
 

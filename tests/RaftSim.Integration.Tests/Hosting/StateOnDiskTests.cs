@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -83,7 +84,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer away = _cluster.Servers.First(server => server != leader);
         await away.KillAsync().WaitAsync(Quick.SafetyNet);
-        File.Delete(Path.Combine(_folder.Path, away.Name, "state", FileSum.FileName));
         _isInMemory = name => isInMemory && name == away.Name;
         LogIndex last = await AddAsync(leader, times: 150);
         await UntilAsync(() => leader.Status.Snapshot.Index.Value >= 80);
@@ -94,8 +94,50 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
             && SumMachine.SumOf(reply) == 150 ? reply : null);
         Assert.Equal(1, _machines.Values.Sum(static machine => machine.Captures));
-        Assert.Equal(isInMemory ? [] : [(last, RestoreReason.Leader)], _machines[away.Name].Restores);
+        Assert.Equal(
+            isInMemory ? [] : [(true, RestoreReason.Leader)],
+            _machines[away.Name].Restores.Select(restore => (restore.Index >= last, restore.Reason)));
         await UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
+    }
+
+    // Goal: the leader keeps the log after a snapshot while a follower loads it, so that one snapshot is enough.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_slow_follower_needs_only_one_snapshot(string engine)
+    {
+        LocalServer leader = await StartAsync(engine, servers: 3);
+        LocalServer slow = _cluster.Servers.First(server => server != leader);
+        await slow.KillAsync().WaitAsync(Quick.SafetyNet);
+        await AddAsync(leader, times: 100);
+        await UntilAsync(() => leader.Status.Snapshot.Index.Value >= 60);
+
+        using ManualResetEventSlim mayLoad = new();
+        TaskCompletionSource fetched = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _prepare = machine => machine.Restoring = () =>
+        {
+            fetched.TrySetResult();
+            mayLoad.Wait(Quick.SafetyNet);
+        };
+        await slow.StartAsync().WaitAsync(Quick.SafetyNet);
+        await fetched.Task.WaitAsync(Quick.SafetyNet);
+        LogIndex last = await AddAsync(leader, times: 100);
+        await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
+        mayLoad.Set();
+        await UntilAsync(() => _machines[slow.Name].Applied.Contains(last));
+        Assert.Equal((1, 100), (_machines[leader.Name].Captures, _machines[slow.Name].Applied.Count));
+    }
+
+    // Goal: a data folder with a checkpoint of format 1 and a stub opens with its state and its session.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_stored_folder_opens(string engine)
+    {
+        await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _folder.Path);
+        LocalServer server = await StartAsync(engine);
+        Assert.Equal(130, await SumAsync(server));
+        ProposeRequest repeated = SumMachine.Add(100) with { Session = new SessionNumber(new(engine == Engines.Builtin ? 3UL : 5UL), 1, 1) };
+        Assert.Equal(100, SumMachine.SumOf(await AskAsync(server, repeated)));
+        Assert.Empty(Machine.Applied);
     }
 
     // Goal: an operator's restore is stored together with its checkpoint, so a crash right after it changes nothing. If the
@@ -163,6 +205,8 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     public async Task A_state_that_does_not_fit_the_log_is_refused(string engine)
     {
         LocalServer server = await StartAsync(engine);
+        await AddAsync(server, times: 1);
+        await PersistAsync(server);
         await server.StopAsync().WaitAsync(Quick.SafetyNet);
         byte[] old = await File.ReadAllBytesAsync(StateFile);
         await StartAgainAsync(server);
@@ -179,7 +223,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await RequireRefusalAsync(server, "cannot be opened: its checkpoint is damaged: the checksum");
         await File.WriteAllBytesAsync(StateFile, good);
         await StartAgainAsync(server);
-        Assert.Equal(40, await SumAsync(server));
+        Assert.Equal(41, await SumAsync(server));
 
         await server.StopAsync().WaitAsync(Quick.SafetyNet);
         Directory.Delete(Path.Combine(_folder.Path, "s1"), recursive: true);
@@ -194,6 +238,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         LocalServer server = await StartAsync(Engines.Builtin);
         await AskAsync(server, SumMachine.Add(-3_600_000));
+        await PersistAsync(server);
         await server.StopAsync().WaitAsync(Quick.SafetyNet);
 
         // This brings the time of waking forward from an hour to the past.
@@ -209,7 +254,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(Engines.Builtin);
         await AddAsync(server, times: 1);
         Machine.Fails = true;
-        await AskAsync(server, new SaveSnapshotRequest(Stale: false));
+        await PersistAsync(server);
         await UntilAsync(() => !server.IsRunning);
         Assert.Matches(@"the state machine failed to store its state of index \d+: no space", server.Failure!.Message);
         Assert.Equal(0, Machine.Captures);
@@ -241,6 +286,9 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
         server.RequestAsync(request).WaitAsync(Quick.SafetyNet);
+
+    // A backup begins with that.
+    private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
 
     private static async Task<long> SumAsync(LocalServer server) =>
         SumMachine.SumOf(await AskAsync(server, new QueryRequest(new byte[1])));

@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using System.Text.Json;
 using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Http;
@@ -9,8 +7,8 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>
-/// Tests that the data of earlier releases can be opened completely. Each file of tests/Stored has the folders of a cluster of
-/// three servers, or an archive, or both. Never change these files: add new ones.
+/// Tests that the data of earlier releases can be opened completely. Each file of tests/Stored has the folders of a cluster,
+/// or an archive, or both. Never change these files: add new ones.
 /// </summary>
 public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
 {
@@ -103,11 +101,7 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     // Returns the settings, when there is a leader.
     private async Task<AutopilotConfigReply> StartAsync(string name, string engine)
     {
-        await using (GZipStream unzipped = new(new MemoryStream(Archives.Stored(name + ".tar.gz")), CompressionMode.Decompress))
-        {
-            await TarFile.ExtractToDirectoryAsync(unzipped, _folder.Path, overwriteFiles: false);
-        }
-
+        await Archives.ExtractStoredAsync(name + ".tar.gz", _folder.Path);
         LoopbackHub hub = new();
         _servers = [.. Enumerable.Range(0, 3).Select(i => Open(i, engine, hub))];
         await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);

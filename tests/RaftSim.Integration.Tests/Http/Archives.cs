@@ -11,6 +11,13 @@ internal static class Archives
     /// <summary>Returns a file of tests/Stored.</summary>
     public static byte[] Stored(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Stored", name));
 
+    /// <summary>Extracts a file of tests/Stored into a folder.</summary>
+    public static async Task ExtractStoredAsync(string name, string folder)
+    {
+        await using GZipStream unzipped = new(new MemoryStream(Stored(name)), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unzipped, folder, overwriteFiles: false);
+    }
+
     /// <summary>Returns the files in a gzip'd tar.</summary>
     public static Dictionary<string, byte[]> FilesOf(byte[] archive)
     {

@@ -113,6 +113,8 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             case SnapshotOpKind.Release:
                 Release(TakeCopy(op.Number));
                 return null;
+            case SnapshotOpKind.Read:
+                return Read(SourceOf(op.Number), op);
             case SnapshotOpKind.AbandonRestore:
                 Release(TakeSink());
                 return null;
@@ -133,7 +135,25 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
         catch (Exception e) when (IsFailure(e))
         {
-            return new SnapshotOpResult(op.Kind, 0, $"the state machine failed: {e.Message}");
+            return Failed(op, e);
+        }
+    }
+
+    /// <summary>Returns a captured state; <see langword="null"/> if it was released.</summary>
+    internal ISnapshotSource? SourceOf(ulong number) =>
+        _captured?.Number == number ? _captured.Value.Source : _copies.GetValueOrDefault(number);
+
+    /// <summary>Carries out a Read from <see cref="SourceOf"/>, beside anything but the release of that source.</summary>
+    internal SnapshotOpResult Read(ISnapshotSource? source, in SnapshotOp op)
+    {
+        try
+        {
+            // The bytes of a state that was released in the meantime are no longer needed.
+            return new SnapshotOpResult(op.Kind, source is null ? 0 : op.Fill(source));
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            return Failed(op, e);
         }
     }
 
@@ -172,6 +192,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
     private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine did not answer: {cause.Message}");
 
+    private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) =>
+        new(op.Kind, 0, $"the state machine failed: {cause.Message}");
+
     private string Advice(in AppliedEntry entry) => WayPast(entry) is { } value
         ? $"; if this stops every server, skip {(machine.WakingAt is null ? "the command" : "this call of Wake")} by starting "
             + $"all of them with the setting {SkipSetting}={value}"
@@ -193,7 +216,6 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
     private SnapshotOpResult Step(in SnapshotOp op)
     {
-        int length = 0;
         switch (op.Kind)
         {
             case SnapshotOpKind.Capture:
@@ -213,10 +235,6 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
                 _copies.Add(op.Number, new WholeReads(copy));
                 return new SnapshotOpResult(op.Kind) { Name = machine.Inner.SnapshotName };
-            case SnapshotOpKind.Read:
-                // The state was released in the meantime, so its bytes are no longer needed.
-                length = SourceOf(op.Number) is { } captured ? op.Fill(captured) : 0;
-                break;
             case SnapshotOpKind.BeginRestore:
                 TakeSink()?.Dispose();
                 _sink = machine.BeginRestore();
@@ -239,7 +257,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 throw new ArgumentOutOfRangeException(nameof(op), op.Kind, "not a snapshot step");
         }
 
-        return new SnapshotOpResult(op.Kind, length);
+        return new SnapshotOpResult(op.Kind);
     }
 
     // A saved state that ends within its sessions breaks an invariant when it is verified, which is no signal either.
@@ -248,9 +266,6 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         && (IsFailure(exception) || (exception is InvariantException && step.Verb == RestoreVerb.Verify));
 
     private bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
-
-    private ISnapshotSource? SourceOf(ulong number) =>
-        _captured?.Number == number ? _captured.Value.Source : _copies.GetValueOrDefault(number);
 
     private ISnapshotSource? TakeCopy(ulong number) =>
         _copies.Remove(number, out ISnapshotSource? copy) ? copy : null;

@@ -91,9 +91,9 @@ internal sealed class LogRelease(
         }
 
         _lookAt = now + self.Options.HeartbeatInterval;
-        if (now >= _awaitedUntil && !schedule.IsServing(now) && !IsAnyBehind(_next.Index))
+        if (!IsAnyBehind(_next.Index, now))
         {
-            return IsAnyBehind(durable.Index) ? _next : durable;
+            return IsAnyBehind(durable.Index, now) ? _next : durable;
         }
 
         return IsLogTooLong() ? durable : null;
@@ -114,11 +114,12 @@ internal sealed class LogRelease(
         return isLong && (bytes / 2 >= _wholeBytes || (self.HasOtherEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax));
     }
 
-    private bool IsAnyBehind(LogIndex index)
+    private bool IsAnyBehind(LogIndex index, MonoTime now)
     {
         if (self.Raft.Role != RaftRole.Leader)
         {
-            return false;
+            // With another engine, the winner of an election may have to send a snapshot before it counts as the leader.
+            return now < _awaitedUntil || schedule.IsServing(now);
         }
 
         IReadOnlyList<ProgressStatus> progress = self.Raft.GetProgress();

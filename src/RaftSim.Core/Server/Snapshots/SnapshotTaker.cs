@@ -58,8 +58,6 @@ internal sealed class SnapshotTaker(
         Stub = identities.NewSnapshotId();
         StoredSnapshot stored = new(Stub, self.Cluster, checkpoint.Last, self.Options.SnapshotChunkBytes);
         _taking = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsStub = true });
-
-        // Nothing is captured under this number, so the apply stage adds no bytes.
         Write(_taking, checksum: null);
     }
 
@@ -166,6 +164,16 @@ internal sealed class SnapshotTaker(
         ReadOn(taking);
     }
 
-    private void ReadOn(SnapshotTaking taking) =>
-        apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Read, Buffer: taking.NextChunk()));
+    private void ReadOn(SnapshotTaking taking)
+    {
+        Memory<byte> room = taking.NextChunk();
+        if (taking.Stored.Id == Stub)
+        {
+            store.Write(taking.Seal(read: 0));
+        }
+        else
+        {
+            apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Read, Buffer: room));
+        }
+    }
 }
