@@ -135,7 +135,8 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _folder.Path);
         LocalServer server = await StartAsync(engine);
         Assert.Equal(130, await SumAsync(server));
-        ProposeRequest repeated = SumMachine.Add(100) with { Session = new SessionNumber(new(engine == Engines.Builtin ? 3UL : 5UL), 1, 1) };
+        LogIndex session = new(engine == Engines.Builtin ? 3UL : 5UL);
+        ProposeRequest repeated = SumMachine.Add(100) with { Session = new SessionNumber(session, 1, 1) };
         Assert.Equal(100, SumMachine.SumOf(await AskAsync(server, repeated)));
         Assert.Empty(Machine.Applied);
     }
