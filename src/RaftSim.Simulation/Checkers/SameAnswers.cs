@@ -21,6 +21,9 @@ internal sealed class SameAnswers(SimWorld world)
     private readonly List<LogIndex> _indexes = [];
     private MachineReplica? _replica;
 
+    // A replica for the earlier indexes at which servers open their states.
+    private MachineReplica? _past;
+
     public const string Name = "same-answers";
 
     /// <summary>Whether any answers were compared.</summary>
@@ -64,15 +67,48 @@ internal sealed class SameAnswers(SimWorld world)
     public void HandleQueried(
         int server, LogIndex restored, LogIndex place, ReadOnlyMemory<byte> query, QueryResult answer)
     {
-        // The replica is ahead of a server that lags, so it cannot predict that server's answer. An older version may know
-        // fewer queries.
-        bool isNewest = world.Options.UpgradedStateMachine is null || world.At(server).Code.RunsNew;
-        if (world.HasOwnCommands && place >= Last && isNewest)
+        // The replica is ahead of a server that lags, so it cannot predict that server's answer.
+        if (place >= Last && IsComparable(server))
         {
-            _replica ??= new MachineReplica(world.NewestMachine());
+            _replica ??= new MachineReplica(world);
             CatchUp(_replica);
             Compare(server, restored, query, answer, _replica.Ask(query));
         }
+    }
+
+    /// <summary>Requires that a state which a server has just opened on its disk is the one that its checkpoint names.</summary>
+    public void HandleOpened(int server, SimApplyStage stage)
+    {
+        if (!IsComparable(server) || _log.Count == 0)
+        {
+            return;
+        }
+
+        if (_past?.Last.Index > stage.LastApplied)
+        {
+            world.Scratch.Close(_past.Machine);
+            _past = null;
+        }
+
+        _past ??= new MachineReplica(world);
+        CatchUp(_past, stage.LastApplied);
+        for (ulong i = 0; i < QuestionsMax && world.MakeQuery(FirstQuestion + i) is { } query; i++)
+        {
+            (QueryResult answer, QueryResult expected) = (stage.Ask(query), _past.Ask(query));
+            if (!Same(answer, expected))
+            {
+                throw Apart($"it answers the query {Readable.Of(query)} with {Text(answer)} instead of {Text(expected)}");
+            }
+        }
+
+        if (stage.Machine.GetStateChecksum() != _past.Machine.GetStateChecksum())
+        {
+            throw Apart("its checksum differs from that of a replica");
+        }
+
+        ViolationException Apart(string what) => new(StatesOnDisk.Name, $"server {server} has opened "
+            + $"{StatesOnDisk.Describe(stage.LastApplied)}, but {what}; "
+            + "changes and checkpoint must be stored in one transaction");
     }
 
     /// <summary>
@@ -88,7 +124,7 @@ internal sealed class SameAnswers(SimWorld world)
         }
 
         // This replica has never been queried before. If earlier queries have changed the others, their answers differ.
-        MachineReplica replica = new(world.NewestMachine());
+        MachineReplica replica = new(world);
         CatchUp(replica);
         Question[] questions = Ask(replica);
         foreach (SimServer server in world.Servers)
@@ -105,6 +141,10 @@ internal sealed class SameAnswers(SimWorld world)
         RequireSnapshot(replica, questions, isLate: false);
         RequireSnapshot(replica, Ask(replica), isLate: true);
     }
+
+    // An older version may know fewer queries.
+    private bool IsComparable(int server) =>
+        world.HasOwnCommands && (world.Options.UpgradedStateMachine is null || world.At(server).Code.RunsNew);
 
     private Question[] Ask(MachineReplica replica)
     {
@@ -129,7 +169,7 @@ internal sealed class SameAnswers(SimWorld world)
     {
         ulong from = isLate ? FirstLater + LaterMax : FirstLater;
         LogIndex index = replica.Last.Index;
-        MachineReplica copy = new(world.NewestMachine());
+        MachineReplica copy = new(world);
         ReadOnlyMemory<byte>[] expected = [];
         Action continues = () => expected = Continue(replica, from);
         string problem = replica.CopyTo(copy, isLate ? continues : () => { });
@@ -190,9 +230,9 @@ internal sealed class SameAnswers(SimWorld world)
         return results;
     }
 
-    private void CatchUp(MachineReplica replica)
+    private void CatchUp(MachineReplica replica, LogIndex? through = null)
     {
-        for (; replica.Count < _log.Count; replica.Count++)
+        for (; replica.Count < _log.Count && !(_indexes[replica.Count] > through); replica.Count++)
         {
             Applied applied = _log[replica.Count];
             ReadOnlyMemory<byte> result = replica.Apply(applied.Entry);

@@ -1,3 +1,5 @@
+using RaftSim.Server;
+
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
@@ -18,7 +20,9 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
             return;
         }
 
-        bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500);
+        // A state machine in memory cannot continue from a state on disk.
+        bool movesToDisk = world.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
+        bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500) && !movesToDisk;
         for (int i = 0; i < world.ServerCount; i++)
         {
             int server = i;

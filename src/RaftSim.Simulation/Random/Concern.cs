@@ -22,4 +22,5 @@ internal enum Concern : byte
     Refusal = 15,
     Nomad = 16,
     MachineUpgrade = 50,
+    StateFolder = 51,
 }

@@ -128,7 +128,7 @@ public sealed record SimScenario
     /// <inheritdoc cref="World" path="/param"/>
     public SimulationResult Run(
         TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null) =>
-        World(trace, decisions, adjust).Run(Duration);
+        World(trace, decisions, adjust).RunAndClose(Duration);
 
     /// <summary>
     /// Runs the scenario on a stable cluster and returns what an operator would have observed. There are a few writes a

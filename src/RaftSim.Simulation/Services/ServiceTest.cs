@@ -110,7 +110,7 @@ public sealed class ServiceTest<TMachine>
     private (SimulationResult Result, ServiceHistory History) Play(SimScenario scenario)
     {
         SimWorld world = scenario.World(adjust: Prepare);
-        return (world.Run(scenario.Duration), world.Checkers.OfType<ServiceHistory>().First());
+        return (world.RunAndClose(scenario.Duration), world.Checkers.OfType<ServiceHistory>().First());
     }
 
     // A state machine that is not deterministic may pass when its run is repeated.

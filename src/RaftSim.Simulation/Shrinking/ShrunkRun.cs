@@ -89,7 +89,7 @@ public sealed record ShrunkRun
         ArgumentNullException.ThrowIfNull(writer);
         SimWorld world = Scenario.World(writer, adjust: _adjust);
         world.Record = page is null ? null : new RunRecord();
-        world.Run(Scenario.Duration);
+        world.RunAndClose(Scenario.Duration);
         if (page is not null)
         {
             world.Record!.WriteHtml(page);

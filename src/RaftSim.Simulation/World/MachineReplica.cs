@@ -3,11 +3,20 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>A state machine outside of all servers, which runs in the same way as theirs.</summary>
-internal sealed class MachineReplica(IStateMachine machine)
+internal sealed class MachineReplica
 {
     private const int ChunkBytes = 256;
 
-    private readonly StateMachineRunner _runner = SimApplyStage.RunnerOf(machine);
+    private readonly StateMachineRunner _runner;
+
+    /// <summary>Creates an empty state machine of the newest version.</summary>
+    public MachineReplica(SimWorld world)
+    {
+        Machine = world.Scratch.Open(world.NewestMachine());
+        _runner = SimApplyStage.RunnerOf(new SessionMachine(Machine));
+    }
+
+    public IStateMachine Machine { get; }
 
     /// <summary>The number of log entries that it has applied.</summary>
     public int Count { get; set; }
@@ -34,6 +43,7 @@ internal sealed class MachineReplica(IStateMachine machine)
     /// </summary>
     public string CopyTo(MachineReplica copy, Action beforeReading)
     {
+        Persist();
         SnapshotOpResult captured = _runner.CarryOut(new(1, SnapshotOpKind.Capture))!;
         if (captured.Length < 0)
         {
@@ -46,6 +56,7 @@ internal sealed class MachineReplica(IStateMachine machine)
         if (problem.Length == 0)
         {
             beforeReading();
+            Persist();
         }
 
         Step(copy, SnapshotOpKind.BeginRestore, default);
@@ -67,4 +78,7 @@ internal sealed class MachineReplica(IStateMachine machine)
             return result?.Length ?? 0;
         }
     }
+
+    // No server will open this state, so the checkpoint is empty.
+    private void Persist() => (Machine as IDiskStateMachine)?.Persist(Last.Index + Last.IndexShift, []);
 }

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>Applies committed commands some time after they were handed over, one batch after the other.</summary>
-internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMachine machine, Draw draw) : IApplyStage
+internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMachine machine, Draw draw) : IApplyStage
 {
     private readonly int _incarnation = server.Incarnation;
     private readonly Queue<Job> _jobs = new();
@@ -12,11 +12,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     private readonly SortedDictionary<int, LateQuery> _late = [];
     private int _lastSlot;
     private ulong _count;
-    private readonly StateMachineRunner _runner = RunnerOf(machine);
+    private readonly StateMachineRunner _runner = RunnerOf(machine, server.StateFolder?.Path ?? "");
     private int _batch;
     private ChecksumReport _checksums = ChecksumReport.Empty;
 
-    public IStateMachine Machine { get; } = machine;
+    public IStateMachine Machine => machine.Inner;
 
     /// <summary>The last entry in its state.</summary>
     public LogIndex LastApplied { get; private set; }
@@ -24,12 +24,17 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
     /// <summary>The last entry in the snapshot that it was last restored from; 0 for none.</summary>
     public LogIndex Restored { get; private set; }
 
+    private StatesOnDisk.Extras Extras => new(machine.SessionCount, machine.Checksums.Running);
+
     /// <summary>
     /// Runs a state machine as a real server does, but that broken promises and invariants end the world.
     /// </summary>
-    public static StateMachineRunner RunnerOf(IStateMachine machine) => new(
-        new SessionMachine(machine),
-        exception => exception is ViolationException or SimulationFailedException or InvariantException);
+    public static StateMachineRunner RunnerOf(SessionMachine machine, string folder = "") => new(
+        machine,
+        exception => exception is ViolationException or SimulationFailedException or InvariantException)
+    {
+        Folder = folder,
+    };
 
     /// <summary>
     /// Applies an entry on a server, or on a replica outside of all servers. A state machine that throws ends the world, with the
@@ -51,6 +56,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
 
     /// <summary>What the state machine would answer now.</summary>
     public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
+
+    /// <summary>Releases the snapshots of the state machine, and disposes it if it keeps its state on disk.</summary>
+    public void Close() => _runner.Close();
 
     public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) =>
         Enqueue(new Job(entries, through, null, default, null));
@@ -119,6 +127,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
                 else if (entry.Restore is { Verb: RestoreVerb.Commit })
                 {
                     world.Order.Restored(entry);
+                    world.StatesOnDisk?.Replaced(server.Number, entry.Index);
                 }
             }
         }
@@ -174,6 +183,17 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
         if (op.Kind == SnapshotOpKind.Capture)
         {
             world.Checksums?.Captured(server.Number, op.Through);
+            world.StatesOnDisk?.Captured(server.Number, op.Through);
+        }
+
+        if (op is { Kind: SnapshotOpKind.Persist, Checkpoint: not null })
+        {
+            world.StatesOnDisk?.Persisted(server.Number, op.Through, Extras);
+        }
+
+        if (op.Kind == SnapshotOpKind.Open && result.Error.Length == 0)
+        {
+            NoteOpened(result.Checkpoint?.Last.Index ?? LogIndex.Zero);
         }
 
         if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)
@@ -183,6 +203,18 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, IStateMach
         }
 
         _reports.Add(ServerInput.SnapshotStep(op.Number, result));
+    }
+
+    private void NoteOpened(LogIndex index)
+    {
+        LastApplied = Restored = index;
+        if (index > LogIndex.Zero)
+        {
+            world.Observe(server, index);
+        }
+
+        world.StatesOnDisk?.Opened(server.Number, index, Extras);
+        world.Answers?.HandleOpened(server.Number, this);
     }
 
     private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)

@@ -2,6 +2,7 @@ using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Crashes;
+using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Simulation;
 
@@ -67,6 +68,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public string? SkipCommands { get; set; }
 
     public SimDisk Disk { get; } = disk;
+
+    /// <summary>The files of its state machine; <see langword="null"/> until one has needed them.</summary>
+    public IStateFolder? StateFolder { get; set; }
 
     /// <summary>Whether the server is part of the world. If it is not, it never starts.</summary>
     public Presence Presence { get; set; }

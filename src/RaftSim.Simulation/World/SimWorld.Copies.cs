@@ -63,6 +63,7 @@ public sealed partial class SimWorld
         Record?.Joined(number);
         Draw draw = Draw.Of(Seed, Concern.Disk).At(server).At(DiskKey.Copy).At(number);
         copy.Disk.CopyFrom(original.Disk, draw.Stream());
+        CopyStateFolder(original, copy);
         _faults.Fired(FaultKind.CopiedDisk);
         Say(copy, $"is a copy of s{server} at {address}");
         Restart(number);

@@ -275,6 +275,7 @@ public sealed partial class SimWorld
     private void ReplaceDisk(SimServer server)
     {
         server.Disk.Wipe();
+        WipeStateFolder(server);
         server.DiskId = default;
         Enlist(server.Number);
         server.Doom = PendingDiskLoss.None;

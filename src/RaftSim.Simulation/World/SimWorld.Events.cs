@@ -142,11 +142,16 @@ public sealed partial class SimWorld
         }
     }
 
-    private static IReadOnlyList<ServerInput> CarryOut(SimServer server, int slot)
+    private IReadOnlyList<ServerInput> CarryOut(SimServer server, int slot)
     {
         try
         {
-            return slot == 0 ? server.Apply!.CarryOut() : server.Apply!.FinishQuery(slot);
+            if (slot != 0)
+            {
+                return server.Apply!.FinishQuery(slot);
+            }
+
+            return server.Apply!.Machine is IDiskStateMachine machine ? CarryOutOnDisk(server, machine) : server.Apply.CarryOut();
         }
         catch (Exception exception) when (exception is not ViolationException)
         {

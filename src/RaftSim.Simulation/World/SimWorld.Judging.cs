@@ -185,7 +185,7 @@ public sealed partial class SimWorld
         new VotesOwed(ClockOf, TimeoutOf, number => _servers[number].Options.ReadLease), new CommitsOwed(ClockOf),
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
-        Watches = new Watches(Order.InLog), Checksums = new Checksums(this),
+        Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
         _reconnections = new Reconnections(this), .. StartJobs(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];

@@ -44,12 +44,13 @@ public sealed partial class SimWorld
 
         server.Clock = new SimClock(Timeline.Now, (long)clock.Below(ClockKey.Origin, ClockOriginMax), drift);
         IStateMachine machine = StartMachine(server);
-        _linearizability.IsTally = machine is TallyMachine;
-        Answers ??= machine is TallyMachine ? null : new SameAnswers(this);
+        GiveFolder(server, machine);
+        _linearizability.IsTally = machine is TallyMachine or DiskTallyMachine;
+        Answers ??= _linearizability.IsTally ? null : new SameAnswers(this);
         server.Apply = new SimApplyStage(
             this,
             server,
-            machine,
+            new SessionMachine(machine),
             Draw.Of(Seed, Concern.Apply).At(server.Number).At(server.Incarnation));
         server.Log = new ReplicaLog(_prefixes);
         server.IsObserved = false;
@@ -225,6 +226,7 @@ public sealed partial class SimWorld
     {
         Say(server, how);
         Record?.Became(server.Number, LaneState.Down);
+        EndStateMachine(server);
         server.Node = null;
         server.Apply = null;
         server.ClearInbox();

@@ -128,7 +128,7 @@ public sealed partial class SimWorld
             string.Create(culture,
                 $"disk operations {Options.Disk.OperationMin.Rounded()} to {Options.Disk.OperationMax.Rounded()}"),
             string.Create(culture, $"syncs {Options.Disk.SyncMin.Rounded()} to {Options.Disk.SyncMax.Rounded()}"),
-            Options.Disk.CopiesOnWrite ? "copy-on-write disks" : "disks that overwrite in place",
+            (Options.Disk.CopiesOnWrite ? "copy-on-write disks" : "disks that overwrite in place") + DescribeStateOnDisk(),
             string.Create(culture, $"mean apply time {Options.ApplyMean.Rounded()}"),
             string.Create(culture, $"mean step time {Options.StepMean.Rounded()}"),
             string.Create(culture, $"clock drift up to {Options.DriftPpmMax} ppm"),
@@ -150,6 +150,13 @@ public sealed partial class SimWorld
             string.Create(culture, $"a request every {_work.Gap.Rounded()} (per 1000 requests: {_work.ReadsPerMille} reads, "
                 + $"{_work.SessionsPerMille} in sessions), session clients: {_work.SessionClients}"));
     }
+
+    private string DescribeStateOnDisk() => Validator switch
+    {
+        DiskTallyMachine { SyncDelay.Nanos: > 0 } tally => $", states on disk that are durable after {tally.SyncDelay}",
+        IDiskStateMachine => ", states on disk",
+        _ => "",
+    };
 
     private string DescribeShape()
     {

@@ -87,6 +87,7 @@ public sealed partial class SimWorld
         };
         options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
         options = Has(SwarmTraits.Jitter) ? options : Even(options);
+        options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
         SimOptions adjusted = adjust(options);
         SimWorld world = new(seed, shape.Servers, adjusted)
         {

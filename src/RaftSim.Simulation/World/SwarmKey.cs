@@ -37,6 +37,9 @@ internal static class SwarmKey
     public const ushort MinQuorum = 38;
     public const ushort CopiesOnWrite = 40;
     public const ushort HasLull = 41;
+    public const ushort HasStateOnDisk = 50;
+    public const ushort SyncsStateLater = 51;
+    public const ushort StateSyncDelay = 52;
     public const ushort PagesLog = 60;
     public const ushort LogMemoryBytes = 61;
 }

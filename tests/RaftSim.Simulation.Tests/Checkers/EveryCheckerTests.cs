@@ -61,6 +61,7 @@ public sealed class EveryCheckerTests
         ["sessions-last"] = typeof(PlantedDefectTests),
         ["settings-history"] = typeof(SettingsHistoryTests),
         ["state-machine-safety"] = typeof(CommandCheckerTests),
+        ["state-on-disk"] = typeof(StateOnDiskTests),
         ["time-passes"] = typeof(PlantedDefectTests),
         ["tolerance-kept"] = typeof(PolicyActsTests),
         ["upgrade-ends"] = typeof(PlantedDefectTests),

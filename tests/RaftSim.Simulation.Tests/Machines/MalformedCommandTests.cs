@@ -92,7 +92,7 @@ public sealed class MalformedCommandTests
     [Fact]
     public void An_archive_that_ends_within_its_sessions_is_refused()
     {
-        StateMachineRunner runner = SimApplyStage.RunnerOf(new Divider(() => true));
+        StateMachineRunner runner = SimApplyStage.RunnerOf(new SessionMachine(new Divider(() => true)));
         AppliedEntry begin = new(new(1), new(1), default, default, "Divider"u8.ToArray()) { Restore = new(RestoreVerb.Begin) };
         Assert.Equal(ApplyOutcome.Applied, runner.Apply(begin).Outcome);
         Assert.Equal(ApplyOutcome.RestoreRefused, runner.Apply(begin with { Restore = new(RestoreVerb.Verify) }).Outcome);

@@ -1,0 +1,164 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace RaftSim.Simulation.Folders;
+
+/// <summary>The content of a real folder at one moment: what a process that is killed then leaves behind.</summary>
+internal sealed class FolderImage
+{
+    // SQLite maps this file into memory, and builds it again when it opens a database that no process has open.
+    private const string SharedMemory = "-shm";
+
+    // An append may consist of many writes, so it is hit more often than the moment between two files.
+    private const int CutsPerAppend = 4;
+
+    private readonly SortedDictionary<string, byte[]> _files;
+
+    private FolderImage(SortedDictionary<string, byte[]> files, string[] folders) => (_files, Folders) = (files, folders);
+
+    /// <summary>The folders inside it, by relative path.</summary>
+    public string[] Folders { get; }
+
+    /// <summary>Reads a folder.</summary>
+    public static FolderImage Of(string folder)
+    {
+        SortedDictionary<string, byte[]> files = new(StringComparer.Ordinal);
+        foreach (string path in Directory.GetFiles(folder, "*", SearchOption.AllDirectories))
+        {
+            if (TryRead(path) is { } content)
+            {
+                files.Add(Path.GetRelativePath(folder, path), content);
+            }
+        }
+
+        IEnumerable<string> inner = Directory.GetDirectories(folder, "*", SearchOption.AllDirectories)
+            .Select(path => Path.GetRelativePath(folder, path));
+        return new(files, [.. inner.Order(StringComparer.Ordinal)]);
+    }
+
+    /// <summary>Replaces everything in a folder.</summary>
+    public void WriteTo(string folder)
+    {
+        Directory.Delete(folder, recursive: true);
+        foreach (string inner in Folders.Append(""))
+        {
+            Directory.CreateDirectory(Path.Combine(folder, inner));
+        }
+
+        foreach ((string name, byte[] content) in _files)
+        {
+            File.WriteAllBytes(Path.Combine(folder, name), content);
+        }
+    }
+
+    /// <summary>Returns the files that differ in a later image.</summary>
+    public string[] ChangedIn(FolderImage later) =>
+    [
+        .. _files.Keys.Union(later._files.Keys, StringComparer.Ordinal).Where(name =>
+            !name.EndsWith(SharedMemory, StringComparison.Ordinal)
+            && !(Content(name) is { } old && later.Content(name) is { } now && old.AsSpan().SequenceEqual(now))),
+    ];
+
+    /// <summary>
+    /// Returns a state that the folder had on its way to a later image, or that image itself. A state counts only if the two
+    /// images and the order of the changes determine it, because any other might be one that a correct program never leaves.
+    /// </summary>
+    /// <param name="later">The later image.</param>
+    /// <param name="changes">What happened in between, in order.</param>
+    /// <param name="random">Chooses the state.</param>
+    public FolderImage Between(FolderImage later, IReadOnlyList<FileChange> changes, Prng random)
+    {
+        string[] changed = ChangedIn(later);
+        FileChange[] steps = [.. changes.Where(static step => !step.Name.EndsWith(SharedMemory, StringComparison.Ordinal))];
+        if (!Folders.SequenceEqual(later.Folders, StringComparer.Ordinal)
+            || changed.Except(steps.Select(static step => step.Name), StringComparer.Ordinal).Any())
+        {
+            return later;
+        }
+
+        List<FolderImage> states = [later];
+        for (int next = 0; next < steps.Length; next++)
+        {
+            if (Before(later, steps, next) is not { } whole)
+            {
+                continue;
+            }
+
+            // Any other crash leaves the state before the first step.
+            if (next > 0)
+            {
+                states.Add(whole);
+            }
+
+            for (int i = 0; i < CutsPerAppend && Appended(later, steps, next) is var (old, now); i++)
+            {
+                FolderImage cut = new(new(whole._files, StringComparer.Ordinal), Folders);
+                cut._files[steps[next].Name] = now[..(old + (int)random.Below((ulong)(now.Length - old)))];
+                states.Add(cut);
+            }
+        }
+
+        return states[(int)random.Below((ulong)states.Count)];
+    }
+
+    // A state machine may lock its files against other readers in .NET, or delete some on a thread of its own.
+    private static byte[]? TryRead(string path)
+    {
+        try
+        {
+            using SafeFileHandle file = OperatingSystem.IsLinux()
+                ? Linux.OpenDespiteLocks(path)
+                : File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
+            using FileStream stream = new(file, FileAccess.Read, bufferSize: 0);
+            byte[] content = new byte[stream.Length];
+            int length = stream.ReadAtLeast(content, content.Length, throwOnEndOfStream: false);
+            return length == content.Length ? content : content[..length];
+        }
+        catch (IOException) when (!File.Exists(path))
+        {
+            return null;
+        }
+    }
+
+    // Returns the state before a step; null if it is unknown, because a file changes both before and after that moment.
+    private FolderImage? Before(FolderImage later, FileChange[] steps, int next)
+    {
+        if (next > 0 && steps[next - 1].Kind == FileChangeKind.RenamedAway)
+        {
+            return null;
+        }
+
+        SortedDictionary<string, byte[]> files = new(_files, StringComparer.Ordinal);
+        foreach (FileChange last in steps[..next].Reverse().DistinctBy(static step => step.Name, StringComparer.Ordinal))
+        {
+            bool changesAgain = steps[next..].Any(step => step.Concerns(last.Name));
+            if (last.Kind is FileChangeKind.Deleted or FileChangeKind.RenamedAway)
+            {
+                files.Remove(last.Name);
+            }
+            else if (!changesAgain && later.Content(last.Name) is { } content)
+            {
+                files[last.Name] = content;
+            }
+            else if (last.Kind == FileChangeKind.Created)
+            {
+                files[last.Name] = [];
+            }
+            else
+            {
+                return null;
+            }
+        }
+
+        return new(files, Folders);
+    }
+
+    // Returns the old length and the new content of a file, if a step is its only change and has only made it longer.
+    private (int Old, byte[] Now)? Appended(FolderImage later, FileChange[] steps, int at) =>
+        steps[at].Kind == FileChangeKind.Written && steps.Count(step => step.Concerns(steps[at].Name)) == 1
+        && Content(steps[at].Name) is { } old && later.Content(steps[at].Name) is { } now
+        && now.Length > old.Length && now.AsSpan().StartsWith(old)
+            ? (old.Length, now)
+            : null;
+
+    private byte[]? Content(string name) => _files.GetValueOrDefault(name);
+}

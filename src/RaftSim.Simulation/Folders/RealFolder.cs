@@ -1,0 +1,47 @@
+namespace RaftSim.Simulation.Folders;
+
+/// <summary>A temporary folder with real files. A crash leaves them as a killed process does.</summary>
+internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
+{
+    private FolderWatch? _watch;
+    private FolderImage? _interrupted;
+
+    public string Path { get; } = scratch.NewFolder();
+
+    public void Watch() => _watch = new FolderWatch(Path);
+
+    public bool TryInterrupt(Prng random)
+    {
+        _interrupted = _watch!.Interrupt(random);
+        EndWatch();
+        return _interrupted is not null;
+    }
+
+    public void End(Action close, Prng random)
+    {
+        EndWatch();
+        FolderImage left = _interrupted ?? FolderImage.Of(Path);
+        _interrupted = null;
+        close();
+        left.WriteTo(Path);
+    }
+
+    public void Wipe()
+    {
+        Directory.Delete(Path, recursive: true);
+        Directory.CreateDirectory(Path);
+    }
+
+    public IStateFolder Copy(Prng random)
+    {
+        RealFolder copy = new(scratch);
+        FolderImage.Of(Path).WriteTo(copy.Path);
+        return copy;
+    }
+
+    private void EndWatch()
+    {
+        _watch?.Dispose();
+        _watch = null;
+    }
+}

@@ -1,0 +1,79 @@
+namespace RaftSim.Simulation.Folders;
+
+/// <summary>
+/// The simulated files of a <see cref="DiskTallyMachine"/>: a series of transactions, which become durable in their order. A
+/// crash keeps those that are durable, and any number of the next ones.
+/// </summary>
+/// <param name="now">Returns the time of the world.</param>
+internal sealed class TallyFolder(Func<Duration> now) : IStateFolder
+{
+    private readonly List<Transaction> _written = [];
+
+    // While the folder is watched, or after it was interrupted: how many transactions there were before.
+    private int? _before;
+
+    public string Path => "";
+
+    /// <summary>The last transaction; <see langword="null"/> for none.</summary>
+    public Transaction? Last => _written.Count > 0 ? _written[^1] : null;
+
+    /// <summary>The index of the last transaction that is durable.</summary>
+    public LogIndex DurableIndex => DurableCount is > 0 and int count ? _written[count - 1].Index : LogIndex.Zero;
+
+    // A transaction that is durable makes all earlier ones durable.
+    private int DurableCount
+    {
+        get
+        {
+            int count = _before ?? _written.Count;
+            while (count > 0 && _written[count - 1].DurableAt > now())
+            {
+                count--;
+            }
+
+            return count;
+        }
+    }
+
+    /// <summary>Adds a transaction, which is durable after a delay.</summary>
+    public void Write(LogIndex index, byte[] state, byte[] checkpoint, Duration delay) =>
+        _written.Add(new(index, state, checkpoint, now() + delay));
+
+    public void Watch() => _before = _written.Count;
+
+    public bool TryInterrupt(Prng random)
+    {
+        _before = _before < _written.Count ? _before : null;
+        return _before is not null;
+    }
+
+    public void End(Action close, Prng random)
+    {
+        TallyFolder left = (TallyFolder)Copy(random);
+        close();
+        Wipe();
+        _written.AddRange(left._written);
+    }
+
+    public void Wipe()
+    {
+        _written.Clear();
+        _before = null;
+    }
+
+    public IStateFolder Copy(Prng random)
+    {
+        TallyFolder copy = new(now);
+        int durable = DurableCount;
+        int kept = durable + (int)random.Below((ulong)(_written.Count - durable + 1));
+        if (kept > 0)
+        {
+            copy._written.Add(_written[kept - 1] with { DurableAt = Duration.Zero });
+        }
+
+        return copy;
+    }
+
+    /// <summary>A state with its checkpoint.</summary>
+    internal sealed record Transaction(LogIndex Index, byte[] State, byte[] Checkpoint, Duration DurableAt);
+}

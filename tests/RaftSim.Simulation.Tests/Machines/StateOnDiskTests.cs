@@ -1,0 +1,120 @@
+using RaftSim.Conformance;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Tests.Worlds;
+
+namespace RaftSim.Simulation.Tests.Machines;
+
+/// <summary>Tests worlds whose state machines keep their state on disk.</summary>
+public sealed class StateOnDiskTests
+{
+    private static readonly Workload _counts =
+        Workload.Of(_ => "add"u8.ToArray(), _ => "count"u8.ToArray()) with { Gap = Duration.Milliseconds(200) };
+
+    // Goal: servers keep their promises under all faults, whether the state machine syncs at once or in the background.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1_500)]
+    public void Servers_keep_their_promises_under_all_faults(int syncMillis)
+    {
+        SimulationResult[] results =
+        [
+            .. Enumerable.Range(1, Repeats.Of(3, 300)).Select(seed => SimWorld
+                .Swarm((ulong)seed, options => options with { StateMachine = () => new DiskTallyMachine(Millis(syncMillis)) })
+                .Run(Duration.Seconds(30)).RequireSuccess()),
+        ];
+
+        Assert.Contains(results, static result => result.Judged.GetValueOrDefault("state-on-disk"));
+    }
+
+    // Goal: some worlds of a swarm have states on disk, and most do not.
+    [Fact]
+    public void A_share_of_the_swarm_has_states_on_disk() => Assert.InRange(
+        Enumerable.Range(1, 40).Count(static seed => SimWorld.Swarm((ulong)seed).StateMachine(0) is IDiskStateMachine), 3, 15);
+
+    // Goal: a crash drops what was not persisted, even if Dispose would store it, and the restart applies only that again.
+    [Fact]
+    public void A_restart_applies_only_what_was_not_persisted()
+    {
+        SimWorld world = new(seed: 1, servers: 1, new SimOptions { StateMachine = () => new FileCounter(Storing.AlsoAtDispose) });
+        world.AwaitLeader();
+        world.Commit(0, "first");
+        world.Commit(0, "second");
+        world.RunFor(Duration.Seconds(3));
+        world.Commit(0, "third");
+
+        world.Crash(0);
+        world.Restart(0);
+        world.AwaitLeader();
+        world.Commit(0, "fourth");
+
+        FileCounter counter = (FileCounter)world.StateMachine(0);
+        Assert.Equal((4, 2), (counter.Count, counter.Applied));
+        world.CloseStateMachines();
+        Assert.False(Directory.Exists(counter.Folder));
+    }
+
+    // Goal: a correct store with real files passes under all faults, and leaves no folder behind.
+    [Fact]
+    public void A_correct_store_passes_and_its_folders_are_deleted()
+    {
+        List<FileCounter> counters = [];
+        ServiceTest<FileCounter> test = new(
+            () =>
+            {
+                counters.Add(new FileCounter(Storing.OneFile));
+                return counters[^1];
+            },
+            _counts);
+
+        test.Run(Repeats.Of(2, 200));
+
+        Assert.DoesNotContain(counters, static counter => Directory.Exists(counter.Folder));
+    }
+
+    // Goal: each way of separating the state from its checkpoint is found.
+    [Theory]
+    [InlineData(Storing.AtEveryCommand, "must be stored in one transaction")]
+    [InlineData(Storing.TwoFiles, "must be stored in one transaction")]
+    [InlineData(Storing.OneCallLate, "although its state was durable")]
+    public void A_mistake_is_found(Storing storing, string explanation)
+    {
+        Violation? found = Enumerable.Range(1, 20).Select(seed => new SimScenario
+        {
+            Seed = (ulong)seed,
+            IsSwarm = true,
+            Faults = FaultPlan.Of(FaultKind.CrashAtIo),
+            Duration = Duration.Seconds(30),
+        }.Run(adjust: options => options with { StateMachine = () => new FileCounter(storing), Workload = _counts }).Violation)
+            .FirstOrDefault(static violation => violation is not null);
+
+        Assert.Equal("state-on-disk", found?.Checker);
+        Assert.Contains(explanation, found!.Explanation, StringComparison.Ordinal);
+    }
+
+    // Goal: the checker objects to a snapshot that no server has asked for, to a needless restore, and to lost sessions.
+    [Fact]
+    public void Needless_work_and_lost_sessions_are_violations()
+    {
+        StatesOnDisk checker = new(new SimWorld(seed: 1));
+        checker.Opened(0, new(5), default);
+        checker.Persisted(0, new(9), new(Sessions: 2, default));
+
+        Assert.Throws<ViolationException>(() => checker.Captured(0, new(9)));
+        Assert.Throws<ViolationException>(() => checker.Restored(0, 1, new(5)));
+        Assert.Throws<ViolationException>(() => checker.Opened(0, new(9), new(Sessions: 1, default)));
+        checker.Opened(0, new(9), new(Sessions: 2, default));
+    }
+
+    // Goal: a cluster moves from a state in memory to one on disk, server by server and under all faults.
+    [Fact]
+    public void A_state_moves_from_memory_to_disk() => Assert.All(Enumerable.Range(1, Repeats.Of(2, 200)), static seed => SimWorld
+        .Swarm((ulong)seed, static options => options with
+        {
+            StateMachine = static () => new TallyMachine(),
+            UpgradedStateMachine = static () => new DiskTallyMachine(Duration.Zero),
+        })
+        .Run(Duration.Seconds(30)).RequireSuccess());
+
+    private static Duration Millis(int count) => Duration.Milliseconds(count);
+}
