@@ -2,6 +2,7 @@ using System.Runtime.Loader;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftSim.Integration.Tests.Examples;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -33,6 +34,12 @@ internal static class HostingProgram
         if (args is [OtherProgram, string file, ..])
         {
             AssemblyLoadContext.Default.LoadFromAssemblyPath(file).EntryPoint!.Invoke(null, [args[2..]]);
+            return;
+        }
+
+        if (args is [SqliteProcess.Argument, ..])
+        {
+            await SqliteProcess.RunAsync(args[1..]);
             return;
         }
 

@@ -1,0 +1,137 @@
+using System.Buffers;
+using System.Text;
+using System.Threading.Channels;
+using RaftSim.Conformance;
+using RaftSim.Grpc;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Examples;
+
+/// <summary>Tests the SQLite example in real processes that are killed.</summary>
+public sealed class SqliteKillTests : IAsyncLifetime
+{
+    private const int Servers = 3;
+    private const int Callers = 8;
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly int[] _raftPorts = ChildServer.FreePorts(Servers);
+    private readonly int[] _grpcPorts = ChildServer.FreePorts(Servers);
+    private readonly ChildServer?[] _processes = new ChildServer?[Servers];
+    private readonly Channel<bool> _answers = Channel.CreateUnbounded<bool>();
+    private RemoteServer[] _remotes = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (IAsyncDisposable part in _remotes.Concat(_processes.OfType<IAsyncDisposable>()))
+        {
+            await part.DisposeAsync();
+        }
+
+        _folder.Dispose();
+    }
+
+    // Goal: SIGKILL under load, of all servers at once and of single ones, neither loses nor repeats a command. Every answer
+    // counts the writes of its key, so each caller must see 1, 2, 3 and so on, and every server must end with the last value.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task No_command_is_lost_or_repeated(string engine)
+    {
+        int[] all = [.. Enumerable.Range(0, Servers)];
+        await RestartAsync(engine, all);
+        _remotes = [.. _grpcPorts.Select(static port => new RemoteServer($"http://127.0.0.1:{port}"))];
+        using CancellationTokenSource stop = new();
+        Task<int>[] callers = [.. Enumerable.Range(0, Callers).Select(caller => CallAsync(caller, stop.Token))];
+        Prng random = new(1);
+        for (int kill = 0; kill < Repeats.Of(2, 60); kill++)
+        {
+            await AwaitAnswersAsync(150 + (int)random.Below(150));
+            await RestartAsync(engine, kill % 4 == 1 ? all : [(int)random.Below(Servers)]);
+        }
+
+        await AwaitAnswersAsync(100);
+        await stop.CancelAsync();
+        int[] counts = await Task.WhenAll(callers).WaitAsync(Quick.SafetyNet);
+
+        await using ClientSession session = await ClientSession.OpenAsync(_remotes);
+        CommandReply last = await session.ApplyWithIndexAsync(SqliteProcess.Put("end"u8, []));
+        foreach (RaftClient raft in _remotes.Select(static remote => new RaftClient(remote)))
+        {
+            await raft.WaitForIndexAsync(last.Index).WaitAsync(Quick.SafetyNet);
+            for (int caller = 0; caller < Callers; caller++)
+            {
+                Assert.Equal(Value(counts[caller]), (await raft.QueryStaleAsync(Key(caller))).ToArray());
+            }
+        }
+
+        // A follower that had applied a command twice would have the right values, but a higher count.
+        for (int server = 0; server < Servers; server++)
+        {
+            await _processes[server]!.KillAsync();
+            using SqliteStore store = new();
+            store.Open(Path.Combine(_folder.Path, $"s{server}", "state"));
+            Assert.All(Enumerable.Range(0, Callers), caller => RequireCountOfValue(store, caller));
+        }
+    }
+
+    private static byte[] Key(int caller) => [(byte)caller];
+
+    private static byte[] Value(int count) => Encoding.UTF8.GetBytes($"{count}".PadRight(2_000));
+
+    private static void RequireCountOfValue(SqliteStore store, int caller)
+    {
+        ArrayBufferWriter<byte> value = new(), next = new();
+        store.Query(Key(caller), value);
+        store.Apply(new AppliedEntry { Payload = SqliteProcess.Put(Key(caller), []) }, next);
+        Assert.Equal(Value(int.Parse(next.WrittenSpan, provider: null) - 1), value.WrittenSpan.ToArray());
+    }
+
+    // Returns the number of acknowledged commands.
+    private async Task<int> CallAsync(int caller, CancellationToken stop)
+    {
+        try
+        {
+            await using ClientSession session = await ClientSession.OpenAsync(_remotes, null, CancellationToken.None);
+            int count = 0;
+            while (!stop.IsCancellationRequested)
+            {
+                byte[] command = SqliteProcess.Put(Key(caller), Value(++count));
+                ReadOnlyMemory<byte> answer = await session.ApplyAsync(command, CancellationToken.None);
+                Assert.Equal($"{count}", Encoding.UTF8.GetString(answer.Span));
+                _answers.Writer.TryWrite(true);
+            }
+
+            return count;
+        }
+        catch (Exception failure)
+        {
+            _answers.Writer.TryComplete(failure);
+            throw;
+        }
+    }
+
+    // Counts from now on, so that the cluster is under load when this returns.
+    private async Task AwaitAnswersAsync(int count)
+    {
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        for (int left = _answers.Reader.Count + count; left > 0; left--)
+        {
+            await _answers.Reader.ReadAsync(net.Token);
+        }
+    }
+
+    private async Task RestartAsync(string engine, int[] servers)
+    {
+        await Task.WhenAll(servers.Select(server => _processes[server]?.DisposeAsync().AsTask() ?? Task.CompletedTask));
+        foreach (int server in servers)
+        {
+            _processes[server] = SqliteProcess.Start(_folder.Path, engine, server, _grpcPorts[server], _raftPorts);
+        }
+
+        await Task.WhenAll(servers.Select(server => _processes[server]!.Out.WaitForAsync(SqliteProcess.Ready)));
+    }
+}

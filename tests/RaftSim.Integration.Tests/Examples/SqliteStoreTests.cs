@@ -1,0 +1,138 @@
+using System.Buffers;
+using System.Text;
+using RaftSim.Conformance;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Server;
+using RaftSim.Simulation;
+using RaftSim.Tidy;
+
+namespace RaftSim.Integration.Tests.Examples;
+
+/// <summary>Tests the store of the SQLite example on its own and in the simulator.</summary>
+public sealed class SqliteStoreTests
+{
+    private static readonly Workload _puts = Workload.Of(
+        static random => SqliteProcess.Put([(byte)('a' + random.Below(10))], Encoding.UTF8.GetBytes($"{random.Below(1_000)}")),
+        static random => [(byte)('a' + random.Below(10))]) with
+    {
+        Gap = Duration.Milliseconds(200),
+    };
+
+    // Goal: the example stays short enough to be read at once.
+    [Fact]
+    public void The_example_has_at_most_120_lines() => Assert.InRange(
+        Golden.Find("../../examples/sqlite", "*.cs").Sum(static file => Golden.Read($"../../examples/sqlite/{file}").Count('\n')),
+        1,
+        120);
+
+    // Goal: the example passes under all faults, and a seed gives the same run again, although the files are real.
+    [Fact]
+    public void The_example_passes_in_the_simulator_and_replays()
+    {
+        Duration duration = Duration.Seconds(Repeats.Of(10, 30));
+        ServiceTest<SqliteStore> test = new(static () => new SqliteStore(), _puts) { Duration = duration };
+        int seeds = Repeats.Of(1, 200);
+
+        Assert.Equal(test.Run(seeds).TraceSum, test.Run(seeds).TraceSum);
+    }
+
+    // Goal: a checkpoint outside of the transaction is found, both if it comes in a later call and if it follows at once.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_checkpoint_outside_of_the_transaction_is_found(bool commitsEveryCommand)
+    {
+        Violation? found = Enumerable.Range(1, 20).Select(seed => new SimScenario
+        {
+            Seed = (ulong)seed,
+            IsSwarm = true,
+            Faults = FaultPlan.Of(FaultKind.CrashAtIo),
+            Duration = Duration.Seconds(20),
+        }.Run(adjust: options => options with { StateMachine = () => new Split(commitsEveryCommand), Workload = _puts }))
+            .Select(static result => result.Violation).FirstOrDefault(static violation => violation is not null);
+
+        Assert.Equal("state-on-disk", found?.Checker);
+    }
+
+    // Goal: a snapshot keeps its state while later commands are persisted, while another one is read, and after a restore.
+    [Fact]
+    public void Snapshots_that_overlap_keep_their_states()
+    {
+        using TemporaryFolder folder = new();
+        using SqliteStore store = new();
+        store.Open(folder.Path);
+        List<ISnapshotSource> sources = [];
+        for (byte round = 0; round < 3; round++)
+        {
+            // This is more than SQLite keeps in its WAL if it has the choice.
+            for (byte key = 0; key < 5; key++)
+            {
+                byte[] value = new byte[1_000_000];
+                Array.Fill(value, round);
+                store.Apply(new AppliedEntry { Payload = SqliteProcess.Put([key], value) }, new ArrayBufferWriter<byte>());
+            }
+
+            store.Persist(new(round), [round]);
+            sources.Add(store.Capture());
+        }
+
+        foreach ((int round, ISnapshotSource source) in sources.Index())
+        {
+            Restore(store, source);
+            ArrayBufferWriter<byte> value = new();
+            store.Query(new byte[] { 4 }, value);
+            Assert.Equal(1_000_000, value.WrittenSpan.Count((byte)round));
+        }
+
+        store.Dispose();
+        Assert.Single(Directory.GetFiles(folder.Path));
+    }
+
+    private static void Restore(SqliteStore store, ISnapshotSource source)
+    {
+        using IDiskSnapshotSink sink = store.BeginRestore();
+        using (source)
+        {
+            byte[] buffer = new byte[64 << 10];
+            while (source.Read(buffer) is > 0 and int length)
+            {
+                sink.Write(buffer.AsSpan(0, length));
+            }
+        }
+
+        sink.Verify();
+        sink.Commit([9]);
+    }
+
+    // Commits the changes with the previous checkpoint, and stores the new one in a transaction of its own.
+    private sealed class Split(bool commitsEveryCommand) : IDiskStateMachine
+    {
+        private readonly SqliteStore _store = new();
+        private byte[] _stored = [];
+
+        public byte[]? Open(string folder) => _stored = _store.Open(folder) ?? [];
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+        {
+            _store.Apply(entry, result);
+            if (commitsEveryCommand)
+            {
+                _store.Persist(entry.Index, _stored);
+            }
+        }
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => _store.Query(query, result);
+
+        public void Persist(LogIndex index, byte[] checkpoint)
+        {
+            _store.Persist(index, _stored);
+            _store.Persist(index, _stored = checkpoint);
+        }
+
+        public ISnapshotSource Capture() => _store.Capture();
+
+        public IDiskSnapshotSink BeginRestore() => _store.BeginRestore();
+
+        public void Dispose() => _store.Dispose();
+    }
+}
