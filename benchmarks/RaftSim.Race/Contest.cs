@@ -12,8 +12,16 @@ internal sealed class Contest(RaceSettings settings, IContender rival, IContende
     /// <summary>The key that every write sets.</summary>
     public static byte[] Key => "race"u8.ToArray();
 
-    /// <summary>The value that every write sets.</summary>
-    public static byte[] Value => new byte[ValueBytes];
+    /// <summary>The value that every write sets, unless another size is chosen.</summary>
+    public static byte[] Value => ValueOf(ValueBytes);
+
+    /// <summary>Returns a value that cannot be compressed, so that every disk has to store all of it.</summary>
+    public static byte[] ValueOf(int bytes)
+    {
+        byte[] value = new byte[bytes];
+        RandomBytes.Fill(value, seed: 1);
+        return value;
+    }
 
     public async Task<RaceResult> RunAsync()
     {

@@ -5,7 +5,7 @@ using RaftSim.Race.Etcd;
 
 namespace RaftSim.Race;
 
-/// <summary>Three members of etcd with their default settings.</summary>
+/// <summary>Three members of etcd with their default settings, except for a larger quota.</summary>
 internal sealed class EtcdCluster : IContender
 {
     private readonly string _program;
@@ -91,6 +91,9 @@ internal sealed class EtcdCluster : IContender
             "--listen-peer-urls", peer,
             "--initial-advertise-peer-urls", peer,
             "--initial-cluster", all,
+
+            // etcd keeps every version of a value. With large ones, it would reach its default of 2 GiB and refuse writes.
+            "--quota-backend-bytes", "8589934592",
             "--log-level", "error");
     }
 

@@ -13,8 +13,6 @@ namespace RaftSim.Race;
 /// <summary>A process with one server of RaftSim. It answers questions on its standard input, and ends with it.</summary>
 internal static class MemberProcess
 {
-    private static readonly ProposeRequest _write = new(KeyValueStore.Put(Contest.Key, Contest.Value));
-
     public static async Task RunAsync(string name, string peers, string listen, string folder, string? certificates)
     {
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
@@ -39,8 +37,8 @@ internal static class MemberProcess
         {
             Console.WriteLine(question.Split(' ') switch
             {
-                ["load", string callers, string seconds] =>
-                    await LoadAsync(callers, seconds, () => WriteAsync(server)),
+                ["load", string callers, string seconds, .. var size] =>
+                    await LoadAsync(callers, seconds, Writer(server, size)),
                 ["read", string callers, string seconds] =>
                     await LoadAsync(callers, seconds, () => ReadContest.ReadAsync(client)),
                 ["empty"] => await AddressOfAsync(empty),
@@ -77,11 +75,16 @@ internal static class MemberProcess
         return (await Load.MeasureAsync(int.Parse(callers, CultureInfo.InvariantCulture), duration, call)).ToString();
     }
 
-    private static async Task WriteAsync(ServerHost server)
+    private static Func<Task> Writer(ServerHost server, string[] size)
     {
-        if (await server.RequestAsync(_write) is not CommandReply)
+        byte[] value = size is [string bytes] ? Contest.ValueOf(int.Parse(bytes, CultureInfo.InvariantCulture)) : Contest.Value;
+        ProposeRequest write = new(KeyValueStore.Put(Contest.Key, value));
+        return async () =>
         {
-            throw new InvalidOperationException("a command was not committed");
-        }
+            if (await server.RequestAsync(write) is not CommandReply)
+            {
+                throw new InvalidOperationException("a command was not committed");
+            }
+        };
     }
 }

@@ -15,6 +15,16 @@ internal static class Program
             return 0;
         }
 
+        RootCommand command = RaceCommand();
+        command.Add(GrowthCommand());
+        Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
+        api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));
+        command.Add(api);
+        return await command.Parse(arguments).InvokeAsync();
+    }
+
+    private static RootCommand RaceCommand()
+    {
         Option<bool> reads = new("--reads") { Description = "Measures linearizable reads on the leader and on a follower" };
         Option<int[]> callers = new("--callers")
         {
@@ -22,6 +32,7 @@ internal static class Program
             DefaultValueFactory = given => given.GetValue(reads) ? [1, 16, 64] : [1, 16, 64, 256],
             AllowMultipleArgumentsPerToken = true,
         };
+        Option<int> size = Positive("--value-bytes", "The size of the value that every write sets", Contest.ValueBytes);
         Option<double> seconds = Positive("--seconds", "How long each measurement takes, after a second of warm-up", 3.0);
         Option<int> turns = Positive("--turns", "How often each measurement is repeated", 3);
         Option<int> kills = new("--kills")
@@ -43,25 +54,29 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            reads, callers, seconds, turns, kills, etcd, parent, secure, disk,
+            reads, callers, size, seconds, turns, kills, etcd, parent, secure, disk,
         };
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(reads) is { Implicit: false } && result.GetResult(size) is { Implicit: false })
+            {
+                result.AddError($"{size.Name} cannot be combined with {reads.Name}.");
+            }
+        });
         command.SetAction((parsed, cancellation) => RunAsync(
             new(
                 parsed.GetValue(callers)!,
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 parsed.GetValue(turns),
                 parsed.GetValue(kills),
-                parsed.GetValue(reads)),
+                parsed.GetValue(reads),
+                parsed.GetValue(size)),
             parsed.GetValue(etcd)!,
             parsed.GetValue(parent) ?? (parsed.GetValue(secure) ? new(typeof(Program).Assembly.Location) : null),
             parsed.GetValue(secure),
             parsed.GetValue(disk),
             cancellation));
-        command.Add(GrowthCommand());
-        Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
-        api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));
-        command.Add(api);
-        return await command.Parse(arguments).InvokeAsync();
+        return command;
     }
 
     private static Command GrowthCommand()
@@ -112,13 +127,14 @@ internal static class Program
         {
             Report report = new(Console.Out);
             report.PrintLimit(MachineLimit.Measure(folder.FullName));
+            byte[] value = Contest.ValueOf(settings.ValueBytes);
             await using IContender rival = parent is null
-                ? new EtcdCluster(program, folder.FullName, Contest.Key, Contest.Value)
+                ? new EtcdCluster(program, folder.FullName, Contest.Key, value)
                 : new RaftSimCluster(
-                    isSecure ? "without TLS" : "other build", parent.FullName, folder.FullName, Contest.Key, Contest.Value);
+                    isSecure ? "without TLS" : "other build", parent.FullName, folder.FullName, Contest.Key, value);
             RaceCertificate.Create(folder.FullName);
             await using RaftSimCluster own = new(
-                "RaftSim", null, folder.FullName, Contest.Key, Contest.Value, isSecure ? folder.FullName : null)
+                "RaftSim", null, folder.FullName, Contest.Key, value, isSecure ? folder.FullName : null)
             {
                 MeasuresEmptyPort = parent is null,
             };

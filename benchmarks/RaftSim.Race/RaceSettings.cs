@@ -6,4 +6,5 @@ namespace RaftSim.Race;
 /// <param name="Turns">How often each measurement is repeated.</param>
 /// <param name="Kills">How often each cluster loses its leader.</param>
 /// <param name="Reads">Whether to measure reads instead of writes and kills.</param>
-internal sealed record RaceSettings(int[] Callers, TimeSpan Duration, int Turns, int Kills, bool Reads);
+/// <param name="ValueBytes">The size of the value that every write sets.</param>
+internal sealed record RaceSettings(int[] Callers, TimeSpan Duration, int Turns, int Kills, bool Reads, int ValueBytes);

@@ -15,6 +15,7 @@ internal sealed class RaftSimCluster : IContender
     private readonly string _program;
     private readonly string _folder;
     private readonly string? _certificates;
+    private readonly string _size;
     private readonly Metadata? _token;
     private readonly int[] _clientPorts;
     private readonly int[] _raftPorts;
@@ -42,6 +43,9 @@ internal sealed class RaftSimCluster : IContender
         _program = program ?? typeof(Program).Assembly.Location;
         _folder = folder;
         _certificates = certificates;
+
+        // Earlier builds know only the usual size, and no word for it.
+        _size = value.Length == Contest.ValueBytes ? "" : string.Create(CultureInfo.InvariantCulture, $" {value.Length}");
         _token = certificates is null ? null : new() { { "x-nomad-token", RaceCertificate.Token } };
         int[] ports = Ports.Free(6);
         _clientPorts = ports[..3];
@@ -124,7 +128,7 @@ internal sealed class RaftSimCluster : IContender
     // Has callers inside the member's process write ("load") or read for a while.
     private async Task<Load> LoadInsideAsync(string verb, int member, int callers, TimeSpan duration) => Load.Parse(
         await _members[member]!.AskAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}")));
+            string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}{_size}")));
 
     private (string, Func<int, int, TimeSpan, Task<Load>>)[] EmptyPort(string way, Func<GrpcChannel, Task> call) =>
         MeasuresEmptyPort ? [(way, (member, callers, duration) => LoadEmptyAsync(member, callers, duration, call))] : [];
