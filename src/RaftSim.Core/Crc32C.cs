@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace RaftSim;
 
@@ -9,6 +11,12 @@ namespace RaftSim;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
+    // The instruction takes three cycles, but a new one can begin in each. So three blocks of this size are read side by side.
+    private const int BlockBytes = 1 << 10;
+
+    // The checksum is linear. For each value of each of its four bytes, this has what a block of zeros turns it into.
+    private static readonly ImmutableArray<uint> _afterZeros = [.. Enumerable.Range(0, 4 << 8).Select(AfterZeros)];
+
     /// <summary>
     /// Returns the checksum of <paramref name="data"/>. To continue a checksum over several pieces, pass the previous
     /// result as <paramref name="before"/>.
@@ -16,6 +24,11 @@ public static class Crc32C
     public static uint Compute(ReadOnlySpan<byte> data, uint before = 0)
     {
         uint crc = ~before;
+        for (; data.Length >= 3 * BlockBytes && BitConverter.IsLittleEndian; data = data[(3 * BlockBytes)..])
+        {
+            crc = OfThreeBlocks(data, crc);
+        }
+
         while (data.Length >= sizeof(ulong))
         {
             crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(data));
@@ -28,5 +41,37 @@ public static class Crc32C
         }
 
         return ~crc;
+    }
+
+    private static uint OfThreeBlocks(ReadOnlySpan<byte> data, uint before)
+    {
+        const int Words = BlockBytes / sizeof(ulong);
+        ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(data)[..(3 * Words)];
+        (uint first, uint second, uint third) = (before, 0, 0);
+        for (int i = 0; i < Words; i++)
+        {
+            first = BitOperations.Crc32C(first, words[i]);
+            second = BitOperations.Crc32C(second, words[unchecked(i + Words)]);
+            third = BitOperations.Crc32C(third, words[unchecked(i + (2 * Words))]);
+        }
+
+        return PastBlock(PastBlock(first) ^ second) ^ third;
+    }
+
+    private static uint PastBlock(uint crc) =>
+        _afterZeros[(int)(crc & 0xFF)]
+        ^ _afterZeros[0x100 | (int)((crc >> 8) & 0xFF)]
+        ^ _afterZeros[0x200 | (int)((crc >> 16) & 0xFF)]
+        ^ _afterZeros[0x300 | (int)(crc >> 24)];
+
+    private static uint AfterZeros(int place)
+    {
+        uint crc = (uint)(place & 0xFF) << (8 * (place >> 8));
+        for (int i = 0; i < BlockBytes / sizeof(ulong); i++)
+        {
+            crc = BitOperations.Crc32C(crc, 0UL);
+        }
+
+        return crc;
     }
 }
