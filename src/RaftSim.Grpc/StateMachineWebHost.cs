@@ -10,6 +10,9 @@ namespace RaftSim.Grpc;
 /// <summary>Creates web servers that only serve the state machine of one server, over gRPC without TLS.</summary>
 public static class StateMachineWebHost
 {
+    // What a connection may send ahead. With half of this, callers with large commands wait for the window most of the time.
+    private const int WindowBytes = 256 << 10;
+
     /// <summary>
     /// Creates a web server for one server, with the limits of <see cref="OperatorApiOptions"/>. Start it with
     /// <c>StartAsync</c>, which throws <see cref="IOException"/> if it cannot listen at the address.
@@ -35,6 +38,8 @@ public static class StateMachineWebHost
             sockets.WaitForDataBeforeAllocatingBuffer = false;
             sockets.IOQueueCount = 0;
         });
+        builder.WebHost.ConfigureKestrel(static kestrel =>
+            kestrel.Limits.Http2.InitialConnectionWindowSize = kestrel.Limits.Http2.InitialStreamWindowSize = WindowBytes);
         configure?.Invoke(builder);
         WebApplication app = builder.Build();
         app.MapStateMachine();
