@@ -6,6 +6,10 @@ public sealed partial class WriteAheadLog
     // and a new folder stays small.
     private const long FillStepBytes = 1L << 20;
 
+    // Each step costs a sync, so after a large write it has room for several more, but stays a fraction of a segment.
+    private const long WritesPerFillStep = 8;
+    private const long FillStepsMin = 8;
+
     private readonly byte[] _markBytes = new byte[LogFormat.FrameHeaderBytes];
     private readonly byte[] _continuedBytes = new byte[LogFormat.FrameHeaderBytes];
     private readonly byte[] _headerBytes = new byte[LogFormat.SegmentHeaderBytes];
@@ -25,6 +29,7 @@ public sealed partial class WriteAheadLog
     private long _capacity;
     private long _filled;
     private long _fillTarget;
+    private long _fillStep = FillStepBytes;
 
     // The next segment, under its temporary name, and how much of it is durably filled with zeros.
     private FileId _nextFile = LogFormat.UnfinishedNameOf(1);
@@ -123,6 +128,7 @@ public sealed partial class WriteAheadLog
         _written = last.After;
         _position += bytes;
         _claimed = _syncedThrough;
+        _fillStep = Math.Max(FillStepBytes, Math.Min(WritesPerFillStep * bytes, _capacity / FillStepsMin));
 
         WorkAhead();
     }
@@ -130,7 +136,7 @@ public sealed partial class WriteAheadLog
     // Allocates space right after a write, when no batch is waiting for the disk.
     private void WorkAhead()
     {
-        long step = Math.Min(FillStepBytes, _capacity);
+        long step = Math.Min(_fillStep, _capacity);
         if (_filled < _capacity && _filled - _position < step / 2)
         {
             Fill(Math.Min(_filled + step, _capacity));
@@ -183,7 +189,7 @@ public sealed partial class WriteAheadLog
     {
         if (_fillTarget == 0 && !_waitsForSpace)
         {
-            _fillTarget = Math.Max(length, Math.Min(_filled + FillStepBytes, _capacity));
+            _fillTarget = Math.Max(length, Math.Min(_filled + _fillStep, _capacity));
             Submit(Purpose.Space, DiskOpKind.Preallocate, _file, length: _fillTarget);
             Submit(Purpose.Fill, DiskOpKind.Sync, _file);
         }
@@ -191,7 +197,12 @@ public sealed partial class WriteAheadLog
 
     private void Filled()
     {
-        if (!NoteSpace())
+        if (NoteSpace())
+        {
+            // The disk may still have room for a small step.
+            _fillStep = FillStepBytes;
+        }
+        else
         {
             _filled = _fillTarget;
         }

@@ -109,6 +109,43 @@ public sealed class FullDiskTests
         Assert.Equal((int)_sequence, StoredLogs.Start(_memory).State!.Entries.Count);
     }
 
+    // Goal: each step of zeros costs a sync, so large batches do not need one each.
+    [Fact]
+    public void Large_batches_get_their_space_in_large_steps()
+    {
+        Open(StoredLogs.Options with { SegmentBytes = 64 << 20 });
+        int steps = 0;
+        _isRefused = op =>
+        {
+            steps += op.Kind == DiskOpKind.Preallocate ? 1 : 0;
+            return false;
+        };
+        while (_sequence < 16)
+        {
+            Append(500_000);
+            RunAll();
+        }
+
+        Assert.InRange(steps, 2, 3);
+        Assert.Contains(new(WriteAheadLogEventKind.Durable, _sequence), Events());
+    }
+
+    // Goal: a disk without room for a large step is still used as far as small ones fit.
+    [Fact]
+    public void A_large_step_that_is_refused_is_followed_by_a_small_one()
+    {
+        Open(StoredLogs.Options with { SegmentBytes = 64 << 20 });
+        _isRefused = op => op.Kind == DiskOpKind.Preallocate && op.Length > 3 << 20;
+        Append(600_000);
+        RunAll();
+        Assert.Contains(new(WriteAheadLogEventKind.Full), Events());
+
+        Append(600_000);
+        _log.RetrySpace();
+        RunAll();
+        Assert.Contains(new(WriteAheadLogEventKind.Durable, _sequence), Events());
+    }
+
     private void Open(WriteAheadLogOptions options)
     {
         _log = new(new Waiting(_waiting), options);
