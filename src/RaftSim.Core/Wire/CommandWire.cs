@@ -161,19 +161,37 @@ internal static class CommandWire
                 Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, body);
                 return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = stamp };
             case Restore:
+                ReadOnlyMemory<byte> part = TakeOut(Proto.RestoreCommand.PayloadFieldNumber, ref body);
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, body);
-                return new RestoreCommand(SnapshotMap.From(restore), restore.Payload.Memory)
-                {
-                    Id = id,
-                    Time = stamp,
-                    Clock = at,
-                };
+                return new RestoreCommand(SnapshotMap.From(restore), part) { Id = id, Time = stamp, Clock = at };
             default:
                 throw new WireFormatException("the command is missing or of an unknown kind");
         }
     }
 
     // A payload is the part of a command that comes from the user's program.
+    // Returns a field of bytes, and leaves the rest of the message. Generated code would copy the field.
+    private static ReadOnlyMemory<byte> TakeOut(int wanted, ref ReadOnlyMemory<byte> message)
+    {
+        (Range value, int from, int to) = (default, 0, 0);
+        ProtoReader reader = new(message.Span);
+        for (int start = 0; reader.Next(out int field); start = reader.At)
+        {
+            if (field == wanted)
+            {
+                (value, from, to) = (reader.Bytes(), start, reader.At);
+            }
+            else
+            {
+                reader.Skip();
+            }
+        }
+
+        ReadOnlyMemory<byte> taken = message[value];
+        message = (byte[])[.. message.Span[..from], .. message.Span[to..]];
+        return taken;
+    }
+
     private static (int Field, IMessage? Body, ReadOnlyMemory<byte>? Payload) Body(ClusterCommand command) => command switch
     {
         UserCommand user => (user.RequiredVersion > 0 ? VersionedUser : User, null, user.Payload),

@@ -143,6 +143,19 @@ public sealed class WireRoundTripTests
         }
     }
 
+    // Goal: the part of a restore is not copied either, and the fields around it are still read.
+    [Fact]
+    public void The_part_of_a_restore_is_a_slice_of_its_entry()
+    {
+        RestoreStep step = new(RestoreVerb.Write, new(7), 3) { SavedIndex = new(9) };
+        ReadOnlyMemory<byte> bytes = WireCodec.EncodeCommand(
+            new RestoreCommand(step, new byte[] { 1, 2, 3 }) { Id = new(new("s1"), 1, 1), Time = default });
+        RestoreCommand back = Assert.IsType<RestoreCommand>(WireCodec.DecodeCommand(bytes));
+        Assert.Equal(step, back.Step);
+        Assert.Equal([1, 2, 3], back.Payload.ToArray());
+        Assert.True(bytes.Span.Overlaps(back.Payload.Span));
+    }
+
     // Goal: decoding an Append allocates only its array of entries, and no strings once the ids are known.
     [Fact]
     public void A_known_sender_allocates_no_string()
