@@ -169,7 +169,7 @@ public sealed record ServerOptions
 
     /// <summary>
     /// The memory for log entries, in bytes; each costs its size and 64 bytes. Older entries are read back from the disk when
-    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 32 MiB. Only for the built-in engine.
+    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB. Only for the built-in engine.
     /// </summary>
     [Description("Bytes of log entries kept in memory; older ones are read back from the disk")]
     public long LogMemoryBytes
@@ -243,7 +243,7 @@ public sealed record ServerOptions
 
     /// <summary>The settings of the Raft engine, except its identity.</summary>
     internal RaftOptions Raft { get; init; } =
-        new() { Self = default, Codec = WireCodec.Configurations, Budget = new(32L << 20) };
+        new() { Self = default, Codec = WireCodec.Configurations, Budget = new(16L << 20) };
 
     /// <summary>Gets the number of each request and its identity in the log, so that the simulator can match them.</summary>
     internal Action<ulong, CommandId>? Accepted { get; init; }

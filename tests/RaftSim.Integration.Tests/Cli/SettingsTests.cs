@@ -89,6 +89,24 @@ public sealed class SettingsTests : IDisposable
         });
     }
 
+    // Goal: a setting that is not given stays unset, because a threshold for snapshots then considers the size of the state.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_default_counts_as_set_only_if_it_is_given(bool isGiven)
+    {
+        Setting setting = _settings.Single(one => one.Property!.Name is nameof(RaftServerOptions.SnapshotEntries));
+        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, Folder = _folder.Path };
+        RaftServerOptions options = new();
+        RaftSim.Server.ServerOptions unset = options.ToServerOptions(default, default);
+
+        ServerSettings.Set(SettingValues.Read(isGiven ? [new(setting, setting.Default!)] : [], terminal), options);
+
+        RaftSim.Server.ServerOptions read = options.ToServerOptions(default, default);
+        Assert.Equal(unset.SnapshotEntries, read.SnapshotEntries);
+        Assert.Equal(isGiven, read == read with { SnapshotEntries = unset.SnapshotEntries });
+    }
+
     // Returns a different value in the usual notation.
     private static string Another(string usual) => usual switch
     {

@@ -49,6 +49,31 @@ public sealed class SnapshotTests
         }
     }
 
+    // Goal: a log that does not fit into the memory is read back from the files, for a follower and after a restart.
+    [Fact]
+    public async Task A_log_larger_than_the_memory_is_sent_and_applied_again()
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
+            {
+                options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
+                options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+            });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer away = cluster.Servers.First(server => server != leader);
+        await away.StopAsync().WaitAsync(Quick.SafetyNet);
+        ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
+            .WaitAsync(Quick.SafetyNet);
+        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+
+        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await UntilSumAsync(cluster, away, 100);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
+    }
+
     // Goal: a state machine without snapshots is reported once, and nothing else changes.
     [Fact]
     public async Task A_state_machine_that_takes_no_snapshots_keeps_its_log()

@@ -61,11 +61,17 @@ public sealed class PagedLogTests
         Assert.Equal(indexes.Order(), indexes);
     }
 
-    // Goal: a command that finds no room in time is refused as busy, and is never applied.
-    [Fact]
-    public void A_command_that_is_held_back_for_too_long_is_refused()
+    // Goal: a command waits for room as long as for its commit. After that it is refused as busy, and is never applied.
+    [Theory]
+    [InlineData(200, true)]
+    [InlineData(1_000, false)]
+    public void A_command_is_held_back_until_the_request_timeout(int timeoutMilliseconds, bool isRefused)
     {
-        SimWorld world = WorldOf(new SimOptions(), options => options with { RpcHoldTimeout = Duration.Milliseconds(100) });
+        SimWorld world = WorldOf(new SimOptions(), options => options with
+        {
+            RpcHoldTimeout = Duration.Milliseconds(100),
+            RequestTimeout = Duration.Milliseconds(timeoutMilliseconds),
+        });
         int leader = world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
         world.StallDisk(leader, Duration.Milliseconds(400));
@@ -74,8 +80,8 @@ public sealed class PagedLogTests
 
         world.RunFor(Duration.Seconds(2));
 
-        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(second.Reply).Kind);
-        Assert.Equal(1UL, CountOf(world, leader));
+        Assert.Equal(isRefused ? ServerErrorKind.Busy : null, (second.Reply as ErrorReply)?.Kind);
+        Assert.Equal(isRefused ? 1UL : 2UL, CountOf(world, leader));
     }
 
     // Goal: a follower keeps its own bound if its disk stalls and the leader has more memory.

@@ -339,7 +339,7 @@ internal sealed class RequestRouter(
     {
         bool isQuestion = pending.Request.IsQuestion && !pending.SentTo.IsNone;
         MonoTime hold = isQuestion ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
-        return pending.MayBeDone ? pending.Deadline : MonoTime.Min(hold, pending.Deadline);
+        return pending.MayBeDone || pending.IsHeldBack ? pending.Deadline : MonoTime.Min(hold, pending.Deadline);
     }
 
     private ServerReply GiveUp(PendingRequest pending, MonoTime now)
