@@ -31,7 +31,7 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
     private volatile bool _isQuiet;
     private volatile bool _isOver;
 
-    private FaultyCluster(int servers, LogGuards disabled)
+    private FaultyCluster(int servers, LogGuards disabled, bool isOnDisk)
     {
         _count = servers;
         _disabled = disabled;
@@ -40,7 +40,7 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         {
             Servers = servers,
             DataFolder = _folder.Path,
-            StateMachine = _ => new SumMachine(),
+            StateMachine = _ => isOnDisk ? new FileSum() : new SumMachine(),
             Configure = Configure,
         });
     }
@@ -50,12 +50,12 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
     /// wrong; <see langword="null"/> for nothing.
     /// </summary>
     public static async Task<string?> RunAsync(
-        int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled = LogGuards.None)
+        int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled = LogGuards.None, bool isOnDisk = false)
     {
         await _runs.WaitAsync();
         try
         {
-            return await RunOneAsync(servers, steps, disabled);
+            return await RunOneAsync(servers, steps, disabled, isOnDisk);
         }
         finally
         {
@@ -63,9 +63,9 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         }
     }
 
-    private static async Task<string?> RunOneAsync(int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled)
+    private static async Task<string?> RunOneAsync(int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled, bool isOnDisk)
     {
-        await using FaultyCluster world = new(servers, disabled);
+        await using FaultyCluster world = new(servers, disabled, isOnDisk);
         using IDisposable subscription = world._cluster.Subscribe(world.NoteLeader);
         await world._cluster.StartAsync().WaitAsync(Quick.SafetyNet);
         await world.ServeAsync(world._cluster.Servers[0]);

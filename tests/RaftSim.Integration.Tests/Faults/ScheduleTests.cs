@@ -21,6 +21,16 @@ public sealed class ScheduleTests
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
         Assert.Null(await FaultyCluster.RunAsync(isLarge ? Large : Small, steps));
 
+    // Goal: the same holds for states on disk, from which the servers continue after each crash.
+    [Fact]
+    public async Task No_schedule_loses_a_write_to_a_state_on_disk()
+    {
+        IEnumerable<FaultStep[]> schedules = FaultSteps.Make(FaultStepKind.CrashAll).ArrayOf(2 * Steps)
+            .Sample(Repeats.Of(quick: 1, full: 60), new Rnd(1, 7), 2 * Steps);
+        string?[] verdicts = await Task.WhenAll(schedules.Select(steps => FaultyCluster.RunAsync(Small, steps, isOnDisk: true)));
+        Assert.All(verdicts, Assert.Null);
+    }
+
     // Goal: the schedules can detect a lost write. They do if one of the guards for DotNext's log is disabled.
     [Theory]
     [InlineData(nameof(LogGuards.Durability), Small, FaultStepKind.CrashAll)]
