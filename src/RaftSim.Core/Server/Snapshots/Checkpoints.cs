@@ -21,9 +21,9 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
 
     // Checkpoints that are not known to be durable, the oldest first.
     private readonly Queue<Mark> _pending = new();
+    private readonly List<ulong> _underWay = [];
     private (LogIndex Index, long Bytes) _latest;
     private MonoTime _dueAt = MonoTime.Never;
-    private readonly List<ulong> _underWay = [];
     private int _size;
     private bool _hasSavedForStop;
 
@@ -43,10 +43,14 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     {
         NextDeadline = MonoTime.Never;
         bool hasChanged = applier.Submitted > _latest.Index && IsPossible && !applier.Gate.IsHolding;
-        if (shutdown.IsStopping && !_hasSavedForStop && hasChanged)
+        if (shutdown.IsStopping && !_hasSavedForStop)
         {
-            _hasSavedForStop = shutdown.IsSaving = true;
-            Persist();
+            if (hasChanged)
+            {
+                Persist();
+            }
+
+            (_hasSavedForStop, shutdown.IsSaving) = (true, _underWay.Count > 0);
         }
 
         if (_underWay.Count > 0 || (!hasChanged && _pending.Count == 0))
