@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.Collections.Concurrent;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
@@ -15,16 +13,11 @@ namespace RaftSim.DotNext;
 /// <param name="wake">Called when there are new entries or a snapshot to install.</param>
 internal sealed class CommittedEntries(MemberFile members, Action wake) : IStateMachine
 {
-    // Further entries wait in DotNext's log.
-    private const int WaitingMax = 8_192;
-
-    private readonly ConcurrentQueue<LogEntry> _waiting = new();
     private readonly Lock _gate = new();
     private readonly List<(long Index, TaskCompletionSource Installed)> _installing = [];
     private volatile SnapshotEnd? _published;
     private volatile SnapshotEnd? _stored;
     private LogPosition? _wanted;
-    private TaskCompletionSource? _room;
     private long _restored;
 
     // True in the tasks that DotNext's log starts. One of them flushes in rounds, and reads the snapshot at the start
@@ -49,6 +42,9 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             }
         }
     }
+
+    /// <summary>The entries on their way to the server.</summary>
+    public HandOver HandOver { get; init; } = new(wake);
 
     /// <summary>
     /// Whether a snapshot waits until nothing is being flushed. Tests turn this off to show what it prevents.
@@ -99,6 +95,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         {
             _published = _stored = new SnapshotEnd(snapshot);
             _restored = (long)snapshot.Index.Value;
+            HandOver.DropThrough(_restored);
         }
     }
 
@@ -142,6 +139,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         {
             _stored = new SnapshotEnd(snapshot);
             _restored = (long)snapshot.Index.Value;
+            HandOver.DropThrough(_restored);
 
             // The leader may want a newer one by now.
             _wanted = _wanted is { } wanted && wanted.Index > snapshot.Index ? wanted : null;
@@ -153,21 +151,6 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
                 }
             }
         }
-    }
-
-    /// <summary>Moves all entries committed since the last call into a list.</summary>
-    public void TakeTo(List<LogEntry> entries)
-    {
-        while (_waiting.TryDequeue(out LogEntry entry))
-        {
-            // The installed snapshot already includes earlier entries.
-            if ((long)entry.Index.Value > _restored)
-            {
-                entries.Add(entry);
-            }
-        }
-
-        Interlocked.Exchange(ref _room, null)?.SetResult();
     }
 
     /// <inheritdoc/>
@@ -183,21 +166,8 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             // The log replays entries before it knows where to store the members.
             await ((IClusterConfigurationStorage)members).SaveConfigurationAsync(entry, entry.Index, token).ConfigureAwait(false);
         }
-        else if (entry.CommandId is { } kind && entry.TryGetPayload(out ReadOnlySequence<byte> payload))
-        {
-            if (_waiting.Count >= WaitingMax)
-            {
-                TaskCompletionSource room = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                Volatile.Write(ref _room, room);
-                wake();
-                await room.Task.WaitAsync(token).ConfigureAwait(false);
-            }
 
-            _waiting.Enqueue(new LogEntry(
-                new((ulong)entry.Index), new((ulong)entry.Term), (EntryKind)kind, payload.ToArray()));
-            wake();
-        }
-
+        HandOver.Offer(entry);
         return entry.Index;
     }
 

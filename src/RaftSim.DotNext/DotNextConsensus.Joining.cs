@@ -33,7 +33,9 @@ internal sealed partial class DotNextConsensus
 
     // The last server that has called as the winner of an election, before it has committed an entry and leads.
     private ServerId _winner;
-    private bool _isReplayed;
+
+    // The last entry that was known to be committed at the start, and the last one of these that agrees on a skip.
+    private (LogIndex Last, LogIndex Skip)? _replayEnd;
 
     /// <summary>Makes this server the first leader. The server calls this only after it has formed the cluster.</summary>
     public void Campaign(MonoTime now)
@@ -224,9 +226,9 @@ internal sealed partial class DotNextConsensus
     // The node acknowledges nothing before the server knows that it has to open the files after a crash.
     private void NoteReplay()
     {
-        if (!_isReplayed && _written >= HasFiles && _node?.Replay is { IsCompleted: true, Result: true })
+        if (_replayEnd is null && _written >= HasFiles && _node?.Replay is { IsCompleted: true, Result: true })
         {
-            _isReplayed = true;
+            _replayEnd = (_node.Entries.HandOver.Last, _node.Entries.HandOver.LastSkip);
             _beatAt = _now;
         }
     }
@@ -235,7 +237,8 @@ internal sealed partial class DotNextConsensus
     private void StartIfDue(DotNextNode node)
     {
         string name = _name ?? _services.Address.Value;
-        if (_isReplayed && (node.Name is null || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal))))
+        if (_handedOut >= _replayEnd?.Last
+            && (node.Name is null || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal))))
         {
             StartRole role = MayCampaign(node) ? StartRole.Member : StartRole.StandBy;
             node.Start(name, _firstAnswers is null ? role : StartRole.FirstLeader);

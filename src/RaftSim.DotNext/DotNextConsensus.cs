@@ -76,7 +76,10 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
     public LogIndex Commit => _handedOut;
 
     /// <inheritdoc/>
-    bool IConsensus.IsReplaying => _node is not null && !_isReplayed;
+    bool IConsensus.IsReplaying => _node is not null && (_replayEnd is not { } end || _handedOut < end.Skip);
+
+    /// <inheritdoc/>
+    bool IConsensus.IsHoldingCommitted => _handedOut < LastCommitted;
 
     /// <summary>Always the default, because DotNext keeps the log.</summary>
     public LogPosition LogStart => default;
@@ -131,11 +134,11 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
         Look();
         _committed.Clear();
 
-        // These come before the committed entries are taken, so that those include everything that they have waited for.
+        // These come before the committed entries are counted, so that those include everything that they have waited for.
         ulong[] reads = _leadership?.TakeReads(_node!.ConfirmReadAsync) ?? [];
         NoteReplay();
         _settledBefore = (_settledIndex, _settled.Payload);
-        _node?.Entries.TakeTo(_committed);
+        _node?.TakeTo(_committed, _applied);
         foreach (LogEntry entry in _committed)
         {
             HandOut(entry);
@@ -152,7 +155,7 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
             Messages = messages,
             Committed = _committed.Count > 0 ? _slices : [],
             Install = offer,
-            Reads = Array.ConvertAll(reads, read => new ReadReady(read, _handedOut)),
+            Reads = Array.ConvertAll(reads, read => new ReadReady(read, LastCommitted)),
         };
         return write is not null || messages.Length > 0 || _committed.Count > 0 || offer is not null || reads.Length > 0;
     }
@@ -202,6 +205,9 @@ internal sealed partial class DotNextConsensus : IConsensus, IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _node?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    // Entries are handed out only as fast as they are applied.
+    private LogIndex LastCommitted => LogIndex.Max(_handedOut, _node?.Entries.HandOver.Last ?? default);
 
     // At most half of the entries between two snapshots, because with more the log would never be shortened.
     private ulong Trailing => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);

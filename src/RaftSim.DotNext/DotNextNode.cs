@@ -53,7 +53,8 @@ internal sealed class DotNextNode : IAsyncDisposable
             Members.Save(list, version);
         }
 
-        Entries = new CommittedEntries(Members, services.Wake);
+        long skip = (long)Skip.Split(options.SkipCommands)!.Select(static one => one.Index.Value).DefaultIfEmpty().Max();
+        Entries = new CommittedEntries(Members, services.Wake) { HandOver = new(services.Wake) { SkipWanted = skip } };
         Entries.StartFrom(snapshot);
         Log = new GatedLog(_folder, Entries)
         {
@@ -120,8 +121,13 @@ internal sealed class DotNextNode : IAsyncDisposable
     public Exception? FindFault()
     {
         ValueTask applied = Log.WaitForApplyAsync(0, _stopping.Token);
-        return applied.IsFaulted ? applied.AsTask().Exception!.InnerException : _folder.Fault;
+        return applied.IsFaulted ? applied.AsTask().Exception!.InnerException
+            : _folder.Fault ?? Entries.HandOver.Reading.Exception?.InnerException;
     }
+
+    /// <summary>Moves the next committed entries into a list, given how far the server has applied earlier ones.</summary>
+    public void TakeTo(List<LogEntry> entries, LogIndex applied) =>
+        Entries.HandOver.TakeTo(entries, applied, Log, _stopping.Token);
 
     /// <summary>
     /// Starts to take part in the cluster, or starts again under another name. Must not be called while an earlier start is
@@ -217,6 +223,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
+        await Entries.HandOver.Reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Log.DisposeAsync().ConfigureAwait(false);
         Members.Dispose();
         _stopping.Dispose();

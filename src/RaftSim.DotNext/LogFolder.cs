@@ -63,7 +63,10 @@ internal sealed class LogFolder(string path)
             Location = path,
             ChunkSize = StoredEntries.DataPageBytes,
             HashAlgorithm = WriteAheadLog.IntegrityHashAlgorithm.Crc32,
-            MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory,
+
+            // Otherwise the whole log is in memory. The system may write a page before DotNext flushes it, which is harmless:
+            // entries count only up to the checkpoint, and none is overwritten before BeginReplacing.
+            MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
         };
     }
 
@@ -132,7 +135,8 @@ internal sealed class LogFolder(string path)
             Create(page.FullName, bytes);
         }
 
-        SyncFolder(folder);
+        // DotNext would create the first page at once.
+        CreatePages(kind, bytes, 0, Directory.EnumerateFiles(folder).Any() ? 0 : 1);
     }
 
     private void CreatePages(string kind, int bytes, long from, long to) => Write(() =>
@@ -142,7 +146,15 @@ internal sealed class LogFolder(string path)
             string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
             if (!File.Exists(file))
             {
-                Create(file, bytes);
+                // A mapped page that finds no space when it is written would end the process.
+                using FileStream created = PrivateFiles.Open(file, new()
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    Share = FileShare.ReadWrite,
+                    PreallocationSize = bytes,
+                });
+                created.SetLength(bytes);
             }
         }
 

@@ -1,5 +1,6 @@
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
+using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
 
 namespace RaftSim.DotNext;
 
@@ -29,6 +30,14 @@ internal sealed class SentEntries(ILogEntryConsumer<IRaftLogEntry, Result<Replic
         Result<ReplicationStatus> answer = count == entries.Count
             ? await sender.ReadAsync<TEntry, TList>(entries, snapshotIndex, token).ConfigureAwait(false)
             : await sender.ReadAsync<TEntry, TEntry[]>([.. entries.Take(count)], snapshotIndex, token).ConfigureAwait(false);
+        for (int i = 0; i < count; i++)
+        {
+            if (entries[i] is DotNextEntry stored)
+            {
+                MappedPages.Release(stored);
+            }
+        }
+
         if (snapshotIndex is { } end && answer.Value.Result == HeartbeatResult.Rejected && answer.Term <= term)
         {
             // A member rejects a snapshot that it already has. This happens when its first answer was lost, and DotNext

@@ -139,8 +139,11 @@ internal sealed class StoredEntries(string path)
         }
 
         string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
-        byte[] bytes = File.Exists(file) ? File.ReadAllBytes(file) : [];
-        Array.Resize(ref bytes, size);
+
+        // Slots keep their page, but nothing keeps the large one with contents.
+        byte[] bytes = kind is Data && read.Bytes is not null ? read.Bytes : new byte[size];
+        using Stream content = File.Exists(file) ? File.OpenRead(file) : Stream.Null;
+        bytes.AsSpan(content.ReadAtLeast(bytes, size, throwOnEndOfStream: false)).Clear();
         _pages[kind] = (page, bytes);
         return bytes;
     }

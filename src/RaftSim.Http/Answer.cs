@@ -22,6 +22,12 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
     /// <summary>Writes a body that continues while events happen. It is <see langword="null"/> for any other reply.</summary>
     public Func<HttpResponse, CancellationToken, Task>? Writer { get; private init; }
 
+    /// <summary>
+    /// Whether the rest of a large request is read and dropped after the reply. Some clients read no reply before they have sent
+    /// everything, and would only see a closed connection.
+    /// </summary>
+    public bool SkipsRequestBody { get; init; }
+
     /// <summary>Creates a reply with a JSON object. Health replies use this with status 429, too.</summary>
     public static Answer Json(byte[] body, int status = StatusCodes.Status200OK) => new(status, JsonType, body);
 
@@ -78,6 +84,12 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
         if (sent.Length > 0 && !HttpMethods.IsHead(context.Request.Method))
         {
             await response.Body.WriteAsync(sent, context.RequestAborted).ConfigureAwait(false);
+        }
+
+        if (SkipsRequestBody)
+        {
+            await context.Request.Body.CopyToAsync(System.IO.Stream.Null, context.RequestAborted)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

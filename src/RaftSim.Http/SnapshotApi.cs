@@ -10,12 +10,13 @@ using static RaftSim.Http.ApiCalls;
 namespace RaftSim.Http;
 
 /// <summary>
-/// <c>/v1/operator/snapshot</c>: saves and restores archives of the replicated state. They pass through temporary files
-/// instead of memory.
+/// <c>/v1/operator/snapshot</c>: saves and restores archives of the replicated state. They pass through a temporary file
+/// instead of memory. A caller that accepts <see cref="SnapshotFrames"/> sees the progress, and its save needs no such file.
 /// </summary>
 internal sealed class SnapshotApi(ApiCalls calls)
 {
     private const string DigestPrefix = "sha-256=";
+    private const int PieceBytes = 256 << 10;
 
     /// <summary>Adds the paths, with the rights that they need.</summary>
     public void MapTo(RouteGroupBuilder group) =>
@@ -38,6 +39,13 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
 
         CancellationToken aborted = request.Context.RequestAborted;
+        if (AcceptsFrames(request))
+        {
+            return InFrames(async frames => await OperatorSnapshot
+                .CopyAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
+                .ConfigureAwait(false) is { } error ? Failed(ErrorText.Of(error)) : null);
+        }
+
         Stream archive = TemporaryFile.Open(request.Server);
         request.Context.Response.RegisterForDisposeAsync(archive);
         try
@@ -46,17 +54,19 @@ internal sealed class SnapshotApi(ApiCalls calls)
                 .SaveAsync(request.Server, isStale, archive, TimeProvider.System.GetUtcNow(), aborted).ConfigureAwait(false);
             if (problem is not null)
             {
-                return Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(problem));
+                return Failed(ErrorText.Of(problem));
             }
 
-            request.Context.Response.Headers["Digest"] = await DigestOfAsync(archive, aborted).ConfigureAwait(false);
+            archive.Position = 0;
+            byte[] sum = await SHA256.HashDataAsync(new BufferedStream(archive, PieceBytes), aborted).ConfigureAwait(false);
+            request.Context.Response.Headers["Digest"] = DigestPrefix + Convert.ToBase64String(sum);
             archive.Position = 0;
             return Answer.File(archive, "application/x-gzip");
         }
         catch (IOException e)
         {
             // For example, the folder for temporary files is full.
-            return Answer.Error(StatusCodes.Status500InternalServerError, "failed to save the snapshot: " + e.Message);
+            return Failed("failed to save the snapshot: " + e.Message);
         }
     }
 
@@ -67,83 +77,110 @@ internal sealed class SnapshotApi(ApiCalls calls)
             return refusal;
         }
 
-        CancellationToken aborted = request.Context.RequestAborted;
-        Stream archive = TemporaryFile.Open(request.Server);
-        Stream state = TemporaryFile.Open(request.Server);
-        await using (archive.ConfigureAwait(false))
-        await using (state.ConfigureAwait(false))
-        {
-            try
-            {
-                if (await ReceiveAsync(request.Context, archive).ConfigureAwait(false) is { } failure)
-                {
-                    return failure;
-                }
-
-                string digest = await DigestOfAsync(archive, aborted).ConfigureAwait(false);
-                string sent = request.Context.Request.Headers["Digest"].ToString();
-                if (sent.Length > 0 && !string.Equals(sent, digest, StringComparison.Ordinal))
-                {
-                    throw new InvalidDataException($"the digest of the archive is {digest}, not {sent}");
-                }
-
-                archive.Position = 0;
-                ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, aborted).ConfigureAwait(false);
-                await ArchiveContents.ReadAsync(state, aborted).ConfigureAwait(false);
-                ErrorReply? problem = await OperatorSnapshot
-                    .RestoreAsync(request.Server, meta, state, aborted).ConfigureAwait(false);
-                return problem switch
-                {
-                    null => Answer.Empty(StatusCodes.Status200OK),
-                    { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } => NotRestored(problem.Text),
-                    _ => Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(problem)),
-                };
-            }
-            catch (Exception e) when (e is InvalidDataException or IOException)
-            {
-                return NotRestored(e.Message);
-            }
-        }
-    }
-
-    private static Answer NotRestored(string reason) => Answer.Error(
-        StatusCodes.Status500InternalServerError, "failed to restore from snapshot: " + reason);
-
-    private static async Task<string> DigestOfAsync(Stream archive, CancellationToken cancellation)
-    {
-        archive.Position = 0;
-        byte[] sum = await SHA256.HashDataAsync(archive, cancellation).ConfigureAwait(false);
-        return DigestPrefix + Convert.ToBase64String(sum);
-    }
-
-    // The web server's own limit is meant for requests that are kept in memory.
-    private static async Task<Answer?> ReceiveAsync(HttpContext context, Stream archive)
-    {
+        // The web server's own limit is meant for requests that are kept in memory.
+        HttpContext context = request.Context;
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bound)
         {
-            bound.MaxRequestBodySize = Limits.RestoreBytesMax;
+            bound.MaxRequestBodySize = null;
         }
 
-        // Only a failure to read is the caller's fault.
-        byte[] buffer = new byte[1 << 16];
-        while (true)
+        Stream archive = TemporaryFile.Open(request.Server);
+        context.Response.RegisterForDisposeAsync(archive);
+        (ArchiveMeta? meta, Answer failure) = await ReceiveAsync(request, archive).ConfigureAwait(false);
+        if (meta is null)
         {
-            int read;
-            try
+            return failure;
+        }
+
+        CancellationToken aborted = context.RequestAborted;
+        if (!AcceptsFrames(request))
+        {
+            return await ReplaceAsync(request, meta, archive, null).ConfigureAwait(false)
+                ?? Answer.Empty(StatusCodes.Status200OK);
+        }
+
+        return InFrames(async frames =>
+        {
+            Answer? refused = await ReplaceAsync(
+                request, meta, archive, sent => frames.WriteProgressAsync(sent, meta.Size, aborted)).ConfigureAwait(false);
+            if (refused is null)
             {
-                read = await context.Request.Body.ReadAsync(buffer, context.RequestAborted).ConfigureAwait(false);
-            }
-            catch (IOException e)
-            {
-                return Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + e.Message);
+                await frames.WriteAsync(FrameKind.End, default, aborted).ConfigureAwait(false);
             }
 
-            if (read == 0)
-            {
-                return null;
-            }
+            return refused;
+        });
+    }
 
-            await archive.WriteAsync(buffer.AsMemory(0, read), context.RequestAborted).ConfigureAwait(false);
+    // Checks the archive while it arrives. Returns its description, or else the reply.
+    private static async Task<(ArchiveMeta? Meta, Answer Failure)> ReceiveAsync(ApiRequest request, Stream archive)
+    {
+        HttpContext context = request.Context;
+        string sent = context.Request.Headers["Digest"].ToString();
+        using IncrementalHash? hash = sent.Length > 0 ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
+        ObservedStream body = new(context.Request.Body, piece =>
+        {
+            hash?.AppendData(piece.Span);
+            return ValueTask.CompletedTask;
+        });
+        try
+        {
+            DiskSpace.RequireRoom(archive, context.Request.ContentLength ?? 0);
+            ArchiveMeta meta =
+                await SnapshotArchive.ReadAsync(body, archive, context.RequestAborted, request.Server).ConfigureAwait(false);
+            await body.CopyToAsync(Stream.Null, context.RequestAborted).ConfigureAwait(false);
+            string digest = hash is null ? "" : DigestPrefix + Convert.ToBase64String(hash.GetHashAndReset());
+            return string.Equals(sent, digest, StringComparison.Ordinal)
+                ? (meta, default)
+                : (null, NotRestored($"the digest of the archive is {digest}, not {sent}"));
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            // Only a failure to read is the caller's fault.
+            await archive.DisposeAsync().ConfigureAwait(false);
+            return (null, body.Failure is { } broken
+                ? Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + broken.Message)
+                : NotRestored(e.Message) with { SkipsRequestBody = true });
         }
     }
+
+    // Returns null for success.
+    private static async Task<Answer?> ReplaceAsync(
+        ApiRequest request, ArchiveMeta meta, Stream archive, Func<long, Task>? report)
+    {
+        try
+        {
+            return await OperatorSnapshot
+                .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, report).ConfigureAwait(false) switch
+            {
+                null => null,
+                { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } problem => NotRestored(problem.Text),
+                var problem => Failed(ErrorText.Of(problem)),
+            };
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            return NotRestored(e.Message);
+        }
+    }
+
+    private static bool AcceptsFrames(ApiRequest request) =>
+        request.Context.Request.Headers.Accept.ToString().Contains(SnapshotFrames.MediaType, StringComparison.Ordinal);
+
+    // A failure before the first frame is a reply like any other.
+    private static Answer InFrames(Func<SnapshotFrames, Task<Answer?>> write) =>
+        Answer.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
+        {
+            SnapshotFrames frames = new(response.Body);
+            if (await write(frames).ConfigureAwait(false) is { } failure)
+            {
+                await (response.HasStarted
+                    ? frames.WriteAsync(FrameKind.Failure, failure.Body, aborted)
+                    : failure.WriteAsync(response.HttpContext)).ConfigureAwait(false);
+            }
+        });
+
+    private static Answer Failed(string text) => Answer.Error(StatusCodes.Status500InternalServerError, text);
+
+    private static Answer NotRestored(string reason) => Failed("failed to restore from snapshot: " + reason);
 }

@@ -7,12 +7,15 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Output;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
 
 /// <summary>Sends requests to a server by HTTP. Every failure is a <see cref="UsageException"/> that names the address.</summary>
 internal sealed class OperatorClient : IDisposable
 {
+    private const int UploadBufferBytes = 1 << 20;
+
     private readonly HttpClient _client;
     private readonly string _advice;
     private readonly List<string> _parameters = [];
@@ -133,33 +136,43 @@ internal sealed class OperatorClient : IDisposable
             reply => reply.Content.ReadAsStringAsync(cancellation),
             cancellation);
 
-    /// <summary>
-    /// Writes the body of a response with status 200 to a file, without a time limit. Returns the header Digest, or an
-    /// empty text if the response lacks it.
-    /// </summary>
-    public Task<string> DownloadAsync(string path, Stream file, string failure, CancellationToken cancellation)
+    /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
+    public static bool HasFrames(HttpResponseMessage reply) =>
+        reply.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
+
+    /// <summary>Saves or restores a state, without a time limit. The client cannot be used for anything else.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="archive">The archive to send; <see langword="null"/> to ask for one.</param>
+    /// <param name="failure">The beginning of an error's text.</param>
+    /// <param name="read">Reads a response with status 200, and returns the failure that it reports, if any.</param>
+    /// <param name="cancellation">Ends the request.</param>
+    public async Task TransferAsync(
+        string path, Stream? archive, string failure, Func<HttpResponseMessage, Task<string?>> read,
+        CancellationToken cancellation)
     {
         _client.Timeout = Timeout.InfiniteTimeSpan;
-        return SendAsync(HttpMethod.Get, path, null, failure, DownloadAsync, cancellation);
+        _client.DefaultRequestHeaders.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
 
-        async Task<string> DownloadAsync(HttpResponseMessage reply)
+        // A refusal then comes before the upload.
+        _client.DefaultRequestHeaders.ExpectContinue = archive is { CanSeek: true, Length: > UploadBufferBytes };
+        HttpContent? content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
+        await SendAsync(archive is null ? HttpMethod.Get : HttpMethod.Put, path, content, failure, ReadAsync, cancellation);
+
+        async Task<string> ReadAsync(HttpResponseMessage reply)
         {
-            await reply.Content.CopyToAsync(file, cancellation);
-            return reply.Headers.TryGetValues("Digest", out IEnumerable<string>? digests) ? string.Join(',', digests) : "";
+            try
+            {
+                return await read(reply) is { } reason
+                    ? throw UsageException.Whole($"{failure}Unexpected response code: 500 ({Quote(reason)})")
+                    : "";
+            }
+            catch (Exception e) when (e is InvalidDataException or IOException)
+            {
+                bool isCut = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
+                throw UsageException.Whole(failure + (archive is null ? "" : "outcome unknown: ")
+                    + (isCut ? $"the reply of {Address} broke off" : e.Message));
+            }
         }
-    }
-
-    /// <summary>Sends a file, without a time limit.</summary>
-    public Task<string> UploadAsync(string path, Stream file, string failure, CancellationToken cancellation)
-    {
-        _client.Timeout = Timeout.InfiniteTimeSpan;
-        return SendAsync(
-            HttpMethod.Put,
-            path,
-            new StreamContent(file),
-            failure,
-            reply => reply.Content.ReadAsStringAsync(cancellation),
-            cancellation);
     }
 
     private async Task<string> SendAsync(

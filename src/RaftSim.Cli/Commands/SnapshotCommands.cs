@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Security.Cryptography;
+using RaftSim.Cli.Output;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
@@ -66,17 +66,11 @@ internal static class SnapshotCommands
         {
             await using (FileStream target = PrivateFiles.Create(unfinished))
             {
-                string digest = await client.DownloadAsync(
-                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), target, Failure, cancellation);
-                target.Position = 0;
-                string actual = "sha-256=" + Convert.ToBase64String(await SHA256.HashDataAsync(target, cancellation));
-                if (!string.Equals(digest, actual, StringComparison.Ordinal))
-                {
-                    throw UsageException.Whole($"{Failure}its digest is {actual}, but {client.Address} sent \"{digest}\"");
-                }
-
-                await target.FlushAsync(cancellation);
-                FileSync.Sync(target.SafeFileHandle, unfinished);
+                using TransferProgress progress = new(ApiOptions.Show(parsed, terminal));
+                SnapshotDownload download = new(target, client.Address, terminal, progress);
+                await client.TransferAsync(
+                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, Failure,
+                    reply => download.ReceiveAsync(reply, cancellation), cancellation);
             }
 
             File.Move(unfinished, file, overwrite: false);
@@ -103,9 +97,25 @@ internal static class SnapshotCommands
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await using FileStream archive = Open(FileOf(parsed, terminal));
-        await client.UploadAsync(Path, archive, "Failed to get restore snapshot: ", cancellation);
+        using (TransferProgress progress = new(ApiOptions.Show(parsed, terminal)))
+        {
+            await client.TransferAsync(
+                Path, progress.Follow("Uploading", archive), "Failed to get restore snapshot: ",
+                reply => FollowAsync(reply, progress, cancellation), cancellation);
+        }
+
         terminal.Out.WriteLine("Snapshot Restored");
         return 0;
+    }
+
+    // Nomad and earlier releases answer only when they have finished.
+    private static async Task<string?> FollowAsync(
+        HttpResponseMessage reply, TransferProgress progress, CancellationToken cancellation)
+    {
+        SnapshotFrames frames = new(await reply.Content.ReadAsStreamAsync(cancellation));
+        return OperatorClient.HasFrames(reply)
+            ? await frames.ReadAsync(take: null, (sent, all) => progress.Report("Restoring", sent, all), cancellation)
+            : null;
     }
 
     /// <summary>Opens an archive.</summary>

@@ -23,19 +23,18 @@ internal static class SnapshotInspection
     private static async Task<int> InspectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         await using FileStream archive = SnapshotCommands.Open(SnapshotCommands.FileOf(parsed, terminal));
-        await using Stream state = TemporaryFile.Open(server: null);
         ArchiveMeta meta;
-        ArchiveContents contents;
         try
         {
-            meta = await SnapshotArchive.ReadAsync(archive, state, cancellation);
-            contents = await ArchiveContents.ReadAsync(state, cancellation);
+            using TransferProgress progress = new(terminal);
+            meta = await SnapshotArchive.ReadAsync(progress.Follow("Checking", archive), Stream.Null, cancellation);
         }
         catch (InvalidDataException e)
         {
             throw UsageException.Whole($"Error inspecting snapshot: {e.Message}");
         }
 
+        ArchiveContents contents = meta.Contents;
         Part[] parts =
         [
             .. new Part[]

@@ -52,6 +52,9 @@ public interface IConsensus
     /// <summary>Whether the entries that were known to be committed at the start are still being handed out.</summary>
     internal bool IsReplaying => false;
 
+    /// <summary>Whether committed entries wait to be handed out, until earlier ones are applied.</summary>
+    internal bool IsHoldingCommitted => false;
+
     /// <summary>The target of the leadership transfer in progress; none if there is no transfer.</summary>
     ServerId TransferTarget { get; }
 

@@ -17,7 +17,7 @@ public sealed partial class RaftNode
     internal bool HasHandedOutThisTerm => _role == RaftRole.Leader && _handedOut >= _termStart;
 
     /// <summary>Whether committed entries wait for the state machine or the disk before they are handed out.</summary>
-    internal bool IsHoldingCommitted => _handedOut < _commit;
+    bool IConsensus.IsHoldingCommitted => _handedOut < _commit;
 
     /// <summary>The last index whose entry is only on the disk; <see cref="EntryAt"/> returns later ones.</summary>
     internal LogIndex UnloadedThrough => _log.UnloadedThrough;

@@ -83,7 +83,7 @@ public sealed class ServerNode
         _engine = engine;
         _prng = prng;
 
-        _self = new ThisServer(options, engine, now) { Machine = apply.Machine };
+        _self = new ThisServer(options, engine, now) { Machine = apply.Machine, FreeBytes = () => disk.FreeBytes };
         _events = new Reporter(_self, events);
         Identities identities = new(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, identities.FirstRound);

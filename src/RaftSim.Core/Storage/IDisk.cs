@@ -122,6 +122,9 @@ public readonly record struct DiskCompletion(
 /// </summary>
 public interface IDisk
 {
+    /// <summary>The free space in bytes; <see langword="null"/> if it is not known.</summary>
+    internal long? FreeBytes => null;
+
     /// <summary>Submits an operation.</summary>
     void Submit(in DiskOp op);
 }

@@ -63,6 +63,7 @@ internal static class AutopilotMap
         Stats = To(reply.Stats),
         Checksums = { reply.Checksums.Select(ChecksumMap.To) },
         IsDiskFull = reply.IsDiskFull,
+        FreeBytesPlusOne = reply.FreeBytes + 1 ?? 0,
         RosterVersion = reply.RosterVersion,
     };
 
@@ -70,6 +71,7 @@ internal static class AutopilotMap
     {
         Checksums = [.. reply.Checksums.Take(ChecksumReport.SamplesMax).Select(ChecksumMap.From)],
         IsDiskFull = reply.IsDiskFull,
+        FreeBytes = reply.FreeBytesPlusOne > 0 ? reply.FreeBytesPlusOne - 1 : null,
         RosterVersion = reply.RosterVersion,
     };
 

@@ -77,11 +77,16 @@ internal static class SnapshotMap
         Restore = step.Restore.Value,
         Number = step.Number,
         SavedIndex = step.SavedIndex.Value,
+        Bytes = step.Bytes,
         Payload = UnsafeByteOperations.UnsafeWrap(payload),
     };
 
     public static RestoreStep From(Proto.RestoreCommand command) => command.Verb is >= 1 and <= (uint)RestoreVerb.Abandon
-        ? new((RestoreVerb)command.Verb, new(command.Restore), command.Number) { SavedIndex = new(command.SavedIndex) }
+        ? new((RestoreVerb)command.Verb, new(command.Restore), command.Number)
+        {
+            SavedIndex = new(command.SavedIndex),
+            Bytes = command.Bytes,
+        }
         : throw new WireFormatException($"verb {command.Verb} for a restore");
 
     /// <summary>Encodes a manifest.</summary>

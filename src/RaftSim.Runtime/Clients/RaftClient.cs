@@ -71,6 +71,35 @@ public sealed class RaftClient(IOperator server)
         Expect<QueryReply>(await AskAsync(new QueryRequest(query, stale), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
+    /// Writes an archive of the replicated state, of any size. It has every command that was answered before. The server must be
+    /// in this process.
+    /// </summary>
+    /// <param name="archive">An empty stream that can seek, such as a new file. It is empty again after a failure.</param>
+    /// <param name="stale">Whether to save this server's own state, even without a leader.</param>
+    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <exception cref="RaftRequestException">The state cannot be saved now.</exception>
+    /// <exception cref="IOException">The archive cannot be written, or its disk is nearly full.</exception>
+    public async Task SaveAsync(Stream archive, bool stale = false, CancellationToken cancellationToken = default) =>
+        ThrowIfFailed(await OperatorSnapshot
+            .SaveAsync(_server, stale, Seekable(archive), TimeProvider.System.GetUtcNow(), cancellationToken)
+            .ConfigureAwait(false));
+
+    /// <summary>
+    /// Checks an archive, and then replaces the replicated state with it on all servers, or on none. The server must be in this
+    /// process.
+    /// </summary>
+    /// <param name="archive">A stream that can seek, such as a file. It is read twice from its beginning.</param>
+    /// <param name="cancellationToken">Ends the attempt. Nothing has changed then, unless the last step was under way.</param>
+    /// <exception cref="InvalidDataException">The archive is damaged, or not one of RaftSim.</exception>
+    /// <exception cref="RaftRequestException">The cluster has refused the state, or the outcome is unknown.</exception>
+    public async Task RestoreAsync(Stream archive, CancellationToken cancellationToken = default)
+    {
+        Seekable(archive).Position = 0;
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, Stream.Null, cancellationToken).ConfigureAwait(false);
+        ThrowIfFailed(await OperatorSnapshot.RestoreAsync(_server, meta, archive, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>
     /// Waits until this server has applied an index, however long that takes. A stale query then sees at least that state.
     /// </summary>
     /// <param name="index">The index of a command, a query or an event, from any server.</param>
@@ -211,6 +240,18 @@ public sealed class RaftClient(IOperator server)
         if (request.SizeProblem() is { } problem)
         {
             throw new RaftRequestException(RaftRequestError.TooLarge, problem);
+        }
+    }
+
+    private static Stream Seekable(Stream archive) => (archive ?? throw new ArgumentNullException(nameof(archive))).CanSeek
+        ? archive
+        : throw new ArgumentException("the stream of an archive must be able to seek", nameof(archive));
+
+    private static void ThrowIfFailed(ErrorReply? error)
+    {
+        if (error is not null)
+        {
+            throw RaftRequestException.Of(error);
         }
     }
 

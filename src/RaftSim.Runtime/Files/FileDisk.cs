@@ -53,6 +53,9 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>The number of operations that wait for the disk's thread.</summary>
     internal int Depth => _queue.Count;
 
+    /// <inheritdoc/>
+    long? IDisk.FreeBytes => DiskSpace.FreeIn(_folder);
+
     /// <summary>Queues one operation. Throws <see cref="ObjectDisposedException"/> after <see cref="Dispose"/>.</summary>
     public void Submit(in DiskOp op) => ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: Reported is null), this);
 

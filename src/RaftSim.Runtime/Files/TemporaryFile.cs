@@ -6,15 +6,15 @@ namespace RaftSim.Runtime;
 internal static class TemporaryFile
 {
     /// <summary>
-    /// Creates an empty file in the system's folder for temporary files or, if that fails, in the data folder of a server.
-    /// Without either, the content is kept in memory, and the stream throws <see cref="IOException"/> when it gets too large.
+    /// Creates an empty file in the system's folder for temporary files or in the data folder of a server, as
+    /// <see cref="BestFirst"/> orders them. Without either, the content is kept in memory, and the stream throws
+    /// <see cref="IOException"/> when it gets too large.
     /// </summary>
     /// <param name="server">The server that needs the file; <see langword="null"/> for a command.</param>
     public static Stream Open(IOperator? server)
     {
-        string? dataFolder = (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
         List<string> failures = [];
-        foreach (string folder in new[] { Path.GetTempPath(), dataFolder }.OfType<string>())
+        foreach (string folder in BestFirst([Path.GetTempPath(), DataFolderOf(server)]))
         {
             try
             {
@@ -28,6 +28,14 @@ internal static class TemporaryFile
 
         return new InMemory(string.Join(' ', failures));
     }
+
+    /// <summary>Orders folders: those on a disk before those in memory, and then by their free space.</summary>
+    public static IEnumerable<string> BestFirst(string?[] folders) =>
+        folders.OfType<string>().OrderBy(DiskSpace.IsMemory).ThenByDescending(static folder => DiskSpace.FreeIn(folder));
+
+    /// <summary>Returns the data folder of a server in this process; <see langword="null"/> if there is none.</summary>
+    public static string? DataFolderOf(IOperator? server) =>
+        (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
 
     private static FileStream OpenIn(string folder)
     {

@@ -410,6 +410,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
     private sealed class Severable(ServerHost host, IDisk disk) : IDisk
     {
+        long? IDisk.FreeBytes => disk.FreeBytes;
+
         public void Submit(in DiskOp op)
         {
             if (!host._isKilled)

@@ -9,45 +9,88 @@ namespace RaftSim.Runtime;
 /// <param name="Sessions">The number of open client sessions.</param>
 /// <param name="SessionBytes">Bytes of the client sessions.</param>
 /// <param name="MachineBytes">Bytes of the user's state machine.</param>
-internal sealed record ArchiveContents(long ClusterBytes, int Sessions, long SessionBytes, long MachineBytes)
+internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions, long SessionBytes, long MachineBytes);
+
+/// <summary>Reads a <c>state.bin</c> like a server that restores it, but with a state machine that accepts anything.</summary>
+internal sealed class StateCheck : IDisposable
 {
-    /// <summary>
-    /// Reads a <c>state.bin</c> like a server that restores it, but with a state machine that accepts anything. Throws
-    /// <see cref="InvalidDataException"/> when it cannot be read.
-    /// </summary>
-    public static async Task<ArchiveContents> ReadAsync(Stream state, CancellationToken cancellation)
+    // The head, and the length of the cluster's own state.
+    private readonly byte[] _start = new byte[SnapshotArchive.HeadBytes + sizeof(int)];
+    private readonly Counter _counter = new();
+    private readonly SessionMachine _machine;
+    private readonly ReplicatedRestore _restore;
+    private InvariantException? _problem;
+
+    public StateCheck()
     {
-        byte[] buffer = new byte[1 << 16];
-        state.Position = SnapshotArchive.HeadBytes;
-        int head = await state
-            .ReadAtLeastAsync(buffer, sizeof(int), throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
-        if (head < sizeof(int))
+        _machine = new SessionMachine(_counter);
+        _restore = new ReplicatedState().BeginRestore(_machine);
+    }
+
+    /// <summary>The number of bytes so far.</summary>
+    public long Length { get; private set; }
+
+    /// <summary>The first <see cref="SnapshotArchive.HeadBytes"/>; empty if there are fewer.</summary>
+    public ReadOnlySpan<byte> Head => _start.AsSpan(0, Length < SnapshotArchive.HeadBytes ? 0 : SnapshotArchive.HeadBytes);
+
+    /// <summary>Takes the next bytes. A problem waits for <see cref="End"/>, because checksums may explain it better.</summary>
+    public void Write(ReadOnlySpan<byte> bytes)
+    {
+        if (Length < _start.Length)
+        {
+            bytes[..(int)Math.Min(bytes.Length, _start.Length - Length)].CopyTo(_start.AsSpan((int)Length));
+        }
+
+        int head = (int)Math.Clamp(SnapshotArchive.HeadBytes - Length, 0, bytes.Length);
+        Length += bytes.Length;
+        try
+        {
+            if (_problem is null)
+            {
+                _restore.Write(bytes[head..]);
+            }
+        }
+        catch (InvariantException e)
+        {
+            _problem = e;
+        }
+    }
+
+    /// <summary>Returns the sizes of the parts. Throws <see cref="InvalidDataException"/> if the state cannot be read.</summary>
+    public ArchiveContents End()
+    {
+        if (Length < _start.Length)
         {
             throw new InvalidDataException("the saved state is empty");
         }
 
-        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(buffer);
-        Counter counter = new();
-        SessionMachine machine = new(counter);
-        state.Position = SnapshotArchive.HeadBytes;
+        if ((_problem ?? TryCommit()) is { } problem)
+        {
+            throw new InvalidDataException(problem.Message, problem);
+        }
+
+        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_start.AsSpan(SnapshotArchive.HeadBytes));
+        long sessionBytes = Length - SnapshotArchive.HeadBytes - clusterBytes - _counter.Bytes;
+        return new ArchiveContents(clusterBytes, _machine.SessionCount, sessionBytes, _counter.Bytes);
+    }
+
+    public void Dispose()
+    {
+        _restore.Dispose();
+        _counter.Dispose();
+    }
+
+    private InvariantException? TryCommit()
+    {
         try
         {
-            using ReplicatedRestore restore = new ReplicatedState().BeginRestore(machine);
-            int read;
-            while ((read = await state.ReadAsync(buffer, cancellation).ConfigureAwait(false)) > 0)
-            {
-                restore.Write(buffer.AsSpan(0, read));
-            }
-
-            restore.Commit();
+            _restore.Commit();
+            return null;
         }
         catch (InvariantException e)
         {
-            throw new InvalidDataException(e.Message, e);
+            return e;
         }
-
-        long sessionBytes = state.Length - SnapshotArchive.HeadBytes - clusterBytes - counter.Bytes;
-        return new ArchiveContents(clusterBytes, machine.SessionCount, sessionBytes, counter.Bytes);
     }
 
     private sealed class Counter : IStateMachine, ISnapshotSink

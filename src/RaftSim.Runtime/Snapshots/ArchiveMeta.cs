@@ -23,6 +23,10 @@ internal sealed record ArchiveMeta(
             ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
             : null;
 
+    /// <summary>The parts of the state, in an archive that was read.</summary>
+    [JsonIgnore]
+    public ArchiveContents Contents { get; init; }
+
     /// <summary>Creates the description of a state.</summary>
     public static ArchiveMeta Of(in LogPosition last, string stateMachine, long size, DateTimeOffset now) => new(
         SnapshotArchive.Version,

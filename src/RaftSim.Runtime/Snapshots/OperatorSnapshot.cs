@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 using RaftSim.Server;
 
@@ -15,87 +16,87 @@ internal static class OperatorSnapshot
     /// </summary>
     /// <param name="server">The server to ask.</param>
     /// <param name="isStale">Whether to save the server's own state, even without a leader.</param>
-    /// <param name="archive">Receives the archive.</param>
+    /// <param name="archive">Receives the archive. It must be able to seek.</param>
     /// <param name="now">The time that the archive records.</param>
     /// <param name="cancellation">Ends the attempt.</param>
-    /// <param name="bytesMax">The size of the largest state that can be restored.</param>
     public static async Task<ErrorReply?> SaveAsync(
-        IOperator server,
-        bool isStale,
-        Stream archive,
-        DateTimeOffset now,
-        CancellationToken cancellation,
-        long bytesMax = Limits.RestoreBytesMax)
+        IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation)
     {
-        Stream state = TemporaryFile.Open(server);
-        await using (state.ConfigureAwait(false))
+        ArchiveWriter writer = new(archive, now);
+        await using (writer.ConfigureAwait(false))
         {
-            ServerReply end;
-            int attempt = 0;
-            do
-            {
-                end = await CopyAsync(server, isStale, state, bytesMax, cancellation).ConfigureAwait(false);
-            }
-            while (end is ErrorReply { Kind: ServerErrorKind.NotFound } && ++attempt < SaveAttempts);
-
-            if (end is not SavedPartReply last)
-            {
-                return (ErrorReply)end;
-            }
-
-            ArchiveMeta meta = ArchiveMeta.Of(last.Last, last.StateMachine, state.Length, now);
-            await SnapshotArchive.WriteAsync(meta, state, archive, cancellation).ConfigureAwait(false);
-            return null;
+            return await CopyAsync(server, isStale, part => writer.AddAsync(part, cancellation), cancellation)
+                .ConfigureAwait(false);
         }
     }
 
     /// <summary>
-    /// Replaces the state of the cluster with that of an archive that has already been read. Returns an error when
+    /// Passes the parts of the state to <paramref name="take"/>, while the next one is fetched. If the copy is lost, the parts
+    /// begin again at 0. Returns the error, or <see langword="null"/> after the last part.
+    /// </summary>
+    public static async Task<ErrorReply?> CopyAsync(
+        IOperator server, bool isStale, Func<SavedPartReply, Task> take, CancellationToken cancellation)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            ServerReply reply = await server.RequestAsync(new SaveSnapshotRequest(isStale), cancellation).ConfigureAwait(false);
+            while (reply is SavedPartReply { IsLast: false } part)
+            {
+                Task<ServerReply> next =
+                    server.RequestAsync(new SaveSnapshotRequest(isStale, part.Save, part.Part + 1), cancellation);
+                await take(part).ConfigureAwait(false);
+                reply = await next.ConfigureAwait(false);
+            }
+
+            if (reply is SavedPartReply last)
+            {
+                await take(last).ConfigureAwait(false);
+                return null;
+            }
+
+            if (reply is not ErrorReply { Kind: ServerErrorKind.NotFound } || attempt == SaveAttempts)
+            {
+                return (ErrorReply)reply;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Replaces the state of the cluster with that of an archive that has already been checked. Returns an error when
     /// nothing has changed or the outcome is unknown, and <see langword="null"/> when every server will follow the
     /// restored state.
     /// </summary>
     /// <param name="server">The server to ask.</param>
     /// <param name="meta">The description in the archive.</param>
-    /// <param name="state">Its <c>state.bin</c>.</param>
+    /// <param name="archive">The archive. It is read again from its beginning.</param>
     /// <param name="cancellation">Ends the attempt. Nothing has changed then, unless the last step was in
     /// progress.</param>
+    /// <param name="report">Gets the bytes of <c>state.bin</c> that were sent so far.</param>
     public static async Task<ErrorReply?> RestoreAsync(
-        IOperator server, ArchiveMeta meta, Stream state, CancellationToken cancellation)
+        IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? report = null)
     {
-        ServerReply begun = await server.RequestAsync(
-            new RestoreSnapshotRequest(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(meta.StateMachine)), cancellation)
-            .ConfigureAwait(false);
+        RestoreSnapshotRequest begin =
+            new(new(RestoreVerb.Begin) { Bytes = meta.Size }, Encoding.UTF8.GetBytes(meta.StateMachine));
+        ServerReply begun = await server.RequestAsync(begin, cancellation).ConfigureAwait(false);
         if (begun is not CommandReply { Index: var restore })
         {
             return NothingDone(begun);
         }
 
-        ErrorReply? problem = new(ServerErrorKind.Refused, "the restore was cancelled");
+        bool isComplete = false;
         try
         {
-            ulong parts = 0;
-            state.Position = SnapshotArchive.HeadBytes;
-            byte[] part = new byte[Limits.CommandBytesMax];
-            int length = part.Length;
-            problem = null;
-            while (length == part.Length && problem is null)
-            {
-                length = await state.ReadAtLeastAsync(part, part.Length, throwOnEndOfStream: false, cancellation)
-                    .ConfigureAwait(false);
-
-                // The payload is a copy, because the log keeps it.
-                problem = NothingDone(await StepAsync(RestoreVerb.Write, parts++, part.AsSpan(0, length).ToArray())
-                    .ConfigureAwait(false));
-            }
-
-            problem ??= NothingDone(await StepAsync(RestoreVerb.Verify, parts, default).ConfigureAwait(false));
-            problem ??= await StepAsync(RestoreVerb.Commit, parts, default).ConfigureAwait(false) as ErrorReply;
+            RestoreWindow parts = new((number, part) => StepAsync(RestoreVerb.Write, number, part));
+            ErrorReply? problem = NothingDone(await WriteAsync(archive, parts, report, cancellation).ConfigureAwait(false));
+            problem ??= NothingDone(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
+            problem ??= await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false) as ErrorReply;
+            isComplete = problem is null;
             return problem;
         }
         finally
         {
-            // This has no effect on a complete restore.
-            if (problem is not null || cancellation.IsCancellationRequested)
+            // This has no effect if the last step has succeeded after all.
+            if (!isComplete)
             {
                 await server.RequestAsync(
                     new RestoreSnapshotRequest(new(RestoreVerb.Abandon, restore)), CancellationToken.None).ConfigureAwait(false);
@@ -107,39 +108,39 @@ internal static class OperatorSnapshot
     }
 
     // Before the last step the state has certainly not changed, whatever the outcome of the step.
-    private static ErrorReply? NothingDone(ServerReply reply) =>
+    private static ErrorReply? NothingDone(ServerReply? reply) =>
         reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } error
         ? error with { Kind = ServerErrorKind.Refused, Text = "the leader was lost; nothing was changed" }
         : reply as ErrorReply;
 
-    // Returns the last part, or the error that ended the copy.
-    private static async Task<ServerReply> CopyAsync(
-        IOperator server, bool isStale, Stream state, long bytesMax, CancellationToken cancellation)
+    private static async Task<ErrorReply?> WriteAsync(
+        Stream archive, RestoreWindow parts, Func<long, Task>? report, CancellationToken cancellation)
     {
-        state.SetLength(0);
-        await state.WriteAsync(SnapshotArchive.Head(), cancellation).ConfigureAwait(false);
-        SaveSnapshotRequest next = new(isStale);
-        while (true)
+        archive.Position = 0;
+        GZipStream gzip = SnapshotArchive.Unpack(archive);
+        await using (gzip.ConfigureAwait(false))
         {
-            ServerReply reply = await server.RequestAsync(next, cancellation).ConfigureAwait(false);
-            if (reply is not SavedPartReply part)
+            TarFiles tar = new(gzip);
+            while (await tar.NextAsync(cancellation).ConfigureAwait(false) is { Name: not SnapshotArchive.StateName })
             {
-                return reply;
+                // The other files may come first.
             }
 
-            if (state.Length + part.Content.Length > bytesMax)
+            long sent = (await tar.ReadAsync(new byte[SnapshotArchive.HeadBytes], cancellation).ConfigureAwait(false)).Length;
+            while (await tar.ReadAsync(parts.Buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } part)
             {
-                return new ErrorReply(ServerErrorKind.Refused,
-                    $"the state is larger than {bytesMax} bytes: an archive of it could not be restored");
+                if (await parts.SendAsync(part.Length).ConfigureAwait(false) is { } problem)
+                {
+                    return problem;
+                }
+
+                sent += part.Length;
+                await (report?.Invoke(sent) ?? Task.CompletedTask).ConfigureAwait(false);
             }
 
-            await state.WriteAsync(part.Content, cancellation).ConfigureAwait(false);
-            if (part.IsLast)
-            {
-                return part;
-            }
-
-            next = new SaveSnapshotRequest(isStale, part.Save, part.Part + 1);
+            // The checksum at the end finds damage that has happened since the archive was checked.
+            await gzip.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
+            return await parts.EndAsync().ConfigureAwait(false);
         }
     }
 }

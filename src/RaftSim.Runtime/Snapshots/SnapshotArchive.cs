@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Formats.Tar;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
@@ -12,7 +11,7 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// The file in which operators keep the replicated state, with the same structure as Nomad's: a gzip'd tar of
 /// <c>meta.json</c>, <c>state.bin</c> and <c>SHA256SUMS</c>. docs/STORAGE.md describes the format. It is read as a
-/// stream, whatever its size.
+/// stream, whatever its size, and <see cref="ArchiveWriter"/> writes it.
 /// </summary>
 internal static class SnapshotArchive
 {
@@ -25,11 +24,16 @@ internal static class SnapshotArchive
     /// <summary>The number of bytes in <c>state.bin</c> before the state itself: magic and version.</summary>
     public const int HeadBytes = 12;
 
-    private const string MetaName = "meta.json";
-    private const string StateName = "state.bin";
-    private const string SumsName = "SHA256SUMS";
+    public const string MetaName = "meta.json";
+    public const string StateName = "state.bin";
+    public const string SumsName = "SHA256SUMS";
+
     private const int SmallBytesMax = 1 << 16;
     private const int StateVersion = 1;
+    private const int PieceBytes = 256 << 10;
+
+    // Beyond this size, another thread computes the checksum while the next piece is read.
+    private const int AloneBytesMax = 16 << 20;
 
     // Nomad does not check the origin of a state, and one that it cannot read ends its server for good. It expects an
     // object in this member of meta.json, so a text makes it refuse the archive before it changes anything.
@@ -46,42 +50,40 @@ internal static class SnapshotArchive
         return head;
     }
 
-    /// <summary>Writes an archive. <paramref name="state"/> is all of <c>state.bin</c>, from its beginning.</summary>
-    public static async Task WriteAsync(ArchiveMeta meta, Stream state, Stream archive, CancellationToken cancellation)
+    /// <summary>Returns the text of <c>meta.json</c>.</summary>
+    public static string JsonOf(ArchiveMeta meta)
     {
         JsonNode members = JsonSerializer.SerializeToNode(meta, ArchiveJson.Default.ArchiveMeta)!;
         members[StopsNomad] = "an archive of RaftSim, which Nomad cannot restore";
-        byte[] metaJson = Encoding.UTF8.GetBytes(members.ToJsonString());
-        state.Position = 0;
-        byte[] stateSum = await SHA256.HashDataAsync(state, cancellation).ConfigureAwait(false);
-        byte[] sums = Encoding.ASCII.GetBytes(
-            Line(SHA256.HashData(metaJson), MetaName) + Line(stateSum, StateName));
-        state.Position = 0;
-        GZipStream gzip = new(archive, CompressionLevel.Fastest, leaveOpen: true);
-        await using (gzip.ConfigureAwait(false))
-        {
-            TarWriter tar = new(gzip, TarEntryFormat.Ustar, leaveOpen: true);
-            await using (tar.ConfigureAwait(false))
-            {
-                await AddAsync(tar, MetaName, new MemoryStream(metaJson), cancellation).ConfigureAwait(false);
-                await AddAsync(tar, StateName, state, cancellation).ConfigureAwait(false);
-                await AddAsync(tar, SumsName, new MemoryStream(sums), cancellation).ConfigureAwait(false);
-            }
-        }
+        return members.ToJsonString();
     }
 
+    /// <summary>Returns a line of <c>SHA256SUMS</c>.</summary>
+    public static string Line(byte[] sum, string name) => $"{Convert.ToHexStringLower(sum)}  {name}\n";
+
     /// <summary>
-    /// Reads an archive to its end, checks everything, and writes <c>state.bin</c> to <paramref name="state"/>. Throws
-    /// <see cref="InvalidDataException"/> with the rule that it breaks.
+    /// Reads an archive to its end and checks everything. Throws <see cref="InvalidDataException"/> with the rule that it breaks,
+    /// and <see cref="IOException"/> for a lack of disk space.
     /// </summary>
-    public static async Task<ArchiveMeta> ReadAsync(Stream archive, Stream state, CancellationToken cancellation)
+    /// <param name="archive">The archive.</param>
+    /// <param name="copy">Receives the archive as it is, with its compression.</param>
+    /// <param name="cancellation">Ends the attempt.</param>
+    /// <param name="server">A server that needs room for the state, which is checked before the state is read.</param>
+    public static async Task<ArchiveMeta> ReadAsync(
+        Stream archive, Stream copy, CancellationToken cancellation, IOperator? server = null)
     {
+        using StateCheck state = new();
+        ArchiveMeta meta;
         try
         {
-            GZipStream gzip = new(archive, CompressionMode.Decompress, leaveOpen: true);
+            GZipStream gzip = Unpack(new ObservedStream(archive, piece =>
+            {
+                DiskSpace.RequireRoom(copy, piece.Length);
+                return copy.WriteAsync(piece, cancellation);
+            }));
             await using (gzip.ConfigureAwait(false))
             {
-                return await ReadTarAsync(gzip, state, cancellation).ConfigureAwait(false);
+                meta = await ReadTarAsync(gzip, state, server, cancellation).ConfigureAwait(false);
             }
         }
         catch (FormatException e)
@@ -92,34 +94,34 @@ internal static class SnapshotArchive
         {
             throw new InvalidDataException("it is not an archive, or it is damaged", e);
         }
+
+        return meta with { Contents = state.End() };
     }
 
-    private static async Task<ArchiveMeta> ReadTarAsync(GZipStream gzip, Stream state, CancellationToken cancellation)
+    /// <summary>Returns the tar in an archive. Disposing it leaves the archive open.</summary>
+    public static GZipStream Unpack(Stream archive) =>
+        new(new BufferedStream(archive, PieceBytes), CompressionMode.Decompress, leaveOpen: true);
+
+    private static async Task<ArchiveMeta> ReadTarAsync(
+        GZipStream gzip, StateCheck state, IOperator? server, CancellationToken cancellation)
     {
         SortedDictionary<string, byte[]> small = new(StringComparer.Ordinal);
         SortedDictionary<string, byte[]> sums = new(StringComparer.Ordinal);
         TarFiles tar = new(gzip);
         while (await tar.NextAsync(cancellation).ConfigureAwait(false) is var (name, bytes))
         {
-            bool isState = name is StateName;
-            Require(isState || name is MetaName or SumsName, $"it contains the unknown file {GoText.Quote(name)}");
+            Require(name is StateName or MetaName or SumsName, $"it contains the unknown file {GoText.Quote(name)}");
             Require(!sums.ContainsKey(name), $"it contains {name} twice");
-            long bytesMax = isState ? Limits.RestoreBytesMax : SmallBytesMax;
-            Require(bytes <= bytesMax, $"{name} has {bytes} bytes: at most {bytesMax} are allowed");
-            Stream target = isState ? state : new MemoryStream();
-            using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            await tar.ReadAsync(
-                bytes,
-                part =>
-                {
-                    hash.AppendData(part.Span);
-                    return target.WriteAsync(part, cancellation);
-                },
-                cancellation).ConfigureAwait(false);
-            sums.Add(name, hash.GetHashAndReset());
-            if (target is MemoryStream content && !isState)
+            if (name is StateName)
             {
-                small.Add(name, content.ToArray());
+                RequireRoom(server, bytes);
+                sums.Add(name, await ReadStateAsync(tar, bytes, state, cancellation).ConfigureAwait(false));
+            }
+            else
+            {
+                Require(bytes <= SmallBytesMax, $"{name} has {bytes} bytes: at most {SmallBytesMax} are allowed");
+                small.Add(name, new byte[bytes]);
+                sums.Add(name, SHA256.HashData((await tar.ReadAsync(small[name], cancellation).ConfigureAwait(false)).Span));
             }
         }
 
@@ -135,23 +137,62 @@ internal static class SnapshotArchive
         (string ofMeta, string ofState) = (Line(sums[MetaName], MetaName), Line(sums[StateName], StateName));
         string[] orders = [ofMeta + ofState, ofState + ofMeta];
         Require(orders.Contains(Encoding.ASCII.GetString(small[SumsName]), StringComparer.Ordinal), "the checksums do not match");
-        return await CheckAsync(small[MetaName], state, cancellation).ConfigureAwait(false);
+        return Check(small[MetaName], state);
+    }
+
+    private static void RequireRoom(IOperator? server, long stateBytes)
+    {
+        if (server is not null
+            && RestoreSpace.Problem(server.Name, stateBytes, DiskSpace.FreeIn(TemporaryFile.DataFolderOf(server))) is { } problem)
+        {
+            throw new IOException(problem);
+        }
+    }
+
+    // Returns the checksum.
+    private static async Task<byte[]> ReadStateAsync(TarFiles tar, long bytes, StateCheck state, CancellationToken cancellation)
+    {
+        using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        int size = (int)Math.Min(bytes, PieceBytes);
+        (byte[] buffer, byte[] other) = (new byte[size], new byte[size]);
+        Task hashed = Task.CompletedTask;
+        try
+        {
+            while (await tar.ReadAsync(buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } piece)
+            {
+                state.Write(piece.Span);
+                await hashed.ConfigureAwait(false);
+                if (state.Length <= AloneBytesMax)
+                {
+                    hash.AppendData(piece.Span);
+                }
+                else
+                {
+                    hashed = Task.Run(() => hash.AppendData(piece.Span), CancellationToken.None);
+                }
+
+                (buffer, other) = (other, buffer);
+            }
+        }
+        finally
+        {
+            await hashed.ConfigureAwait(false);
+        }
+
+        return hash.GetHashAndReset();
     }
 
     // An intact archive may still belong to another program.
-    private static async Task<ArchiveMeta> CheckAsync(byte[] metaJson, Stream state, CancellationToken cancellation)
+    private static ArchiveMeta Check(byte[] metaJson, StateCheck state)
     {
-        byte[] head = new byte[HeadBytes];
-        state.Position = 0;
-        int read = await state.ReadAtLeastAsync(head, HeadBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
         ArchiveMeta meta = JsonSerializer.Deserialize(metaJson, ArchiveJson.Default.ArchiveMeta)
             ?? throw new FormatException("meta.json is empty");
         Require(
-            read == HeadBytes && head.AsSpan().StartsWith(Magic),
+            state.Head.StartsWith(Magic),
             meta is { ID: not null, StateMachine: null }
                 ? "it is a Nomad archive, which RaftSim cannot restore"
                 : "state.bin is not the state of a RaftSim cluster");
-        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(Magic.Length));
+        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(state.Head[Magic.Length..]);
         Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program supports {StateVersion}");
         Require(meta.Version == Version, $"it has version {meta.Version}, but this program supports {Version}");
         Require(meta.Format is >= 1 and <= Format, $"it has format {meta.Format}, but this program supports 1 to {Format}");
@@ -167,18 +208,6 @@ internal static class SnapshotArchive
         {
             throw new FormatException(rule);
         }
-    }
-
-    private static string Line(byte[] sum, string name) => $"{Convert.ToHexStringLower(sum)}  {name}\n";
-
-    private static async Task AddAsync(TarWriter tar, string name, Stream data, CancellationToken cancellation)
-    {
-        UstarTarEntry entry = new(TarEntryType.RegularFile, name)
-        {
-            DataStream = data,
-            Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        };
-        await tar.WriteEntryAsync(entry, cancellation).ConfigureAwait(false);
     }
 
     private static async Task<long> CountRestAsync(Stream source, CancellationToken cancellation)

@@ -1,68 +1,122 @@
+using System.Buffers.Binary;
 using System.Text;
 
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Reads the files of a tar, one after another. The reader of .NET cannot be used: it reserves the size that an extended
-/// header claims, up to 2 GiB, before it returns anything. Throws <see cref="InvalidDataException"/> or
+/// Reads the files of a tar, one after another, and writes their headers. The reader of .NET cannot be used: it reserves the size
+/// that an extended header claims, up to 2 GiB, before it returns anything. Throws <see cref="InvalidDataException"/> or
 /// <see cref="EndOfStreamException"/> for damage. Source: POSIX, "ustar Interchange Format".
 /// </summary>
 /// <param name="tar">The bytes. The caller checks their integrity.</param>
 internal sealed class TarFiles(Stream tar)
 {
-    private const int BlockBytes = 512;
+    /// <summary>The size of a header. Files are padded to a multiple of it, and two blocks of zeros end a tar.</summary>
+    public const int BlockBytes = 512;
+
     private const int TypeOffset = 156;
 
     // Extended headers, which programs add for times and owners, are skipped up to this size in total.
     private const int ExtendedBytesMax = 1 << 16;
 
+    // A larger size does not fit into 11 octal digits. As in GNU tar, it is a binary number after this mark.
+    private const long OctalMax = (8L << 30) - 1;
+    private const uint BinaryMark = 0x8000_0000;
+
     private static readonly Range _name = 0..100;
     private static readonly Range _size = 124..136;
+    private static readonly Range _checksum = 148..156;
 
-    private readonly byte[] _buffer = new byte[1 << 16];
+    private readonly byte[] _block = new byte[BlockBytes];
     private long _extended;
+    private long _left;
+    private int _padding;
 
-    /// <summary>Returns the next file, which <see cref="ReadAsync"/> must read; <see langword="null"/> at the end.</summary>
+    /// <summary>Returns the number of zeros that follow a file.</summary>
+    public static int PaddingOf(long bytes) => (int)(-bytes & (BlockBytes - 1));
+
+    /// <summary>Returns the header of a file that only its owner may read.</summary>
+    public static byte[] HeaderOf(string name, long bytes, DateTimeOffset time)
+    {
+        byte[] header = new byte[BlockBytes];
+        Encoding.ASCII.GetBytes(name, header.AsSpan(_name));
+        "0000600\00000000\00000000"u8.CopyTo(header.AsSpan(_name.End));
+        if (bytes <= OctalMax)
+        {
+            WriteOctal(header.AsSpan(_size), bytes);
+        }
+        else
+        {
+            BinaryPrimitives.WriteUInt32BigEndian(header.AsSpan(_size), BinaryMark);
+            BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(_size)[sizeof(uint)..], bytes);
+        }
+
+        WriteOctal(header.AsSpan(_size.End.._checksum.Start), Math.Clamp(time.ToUnixTimeSeconds(), 0, OctalMax));
+        header[TypeOffset] = (byte)'0';
+        "ustar\000"u8.CopyTo(header.AsSpan(257));
+        header.AsSpan(_checksum).Fill((byte)' ');
+        WriteOctal(header.AsSpan(_checksum)[..^1], header.Sum(static one => one));
+        return header;
+    }
+
+    /// <summary>Skips the rest of the current file, and returns the next one; <see langword="null"/> at the end.</summary>
     public async Task<(string Name, long Bytes)?> NextAsync(CancellationToken cancellation)
     {
         while (true)
         {
-            await tar.ReadExactlyAsync(_buffer.AsMemory(0, BlockBytes), cancellation).ConfigureAwait(false);
-            if (!_buffer.AsSpan(0, BlockBytes).ContainsAnyExcept((byte)0))
+            while (_left > 0)
+            {
+                await ReadAsync(_block, cancellation).ConfigureAwait(false);
+            }
+
+            await tar.ReadExactlyAsync(_block.AsMemory(0, _padding), cancellation).ConfigureAwait(false);
+            await tar.ReadExactlyAsync(_block, cancellation).ConfigureAwait(false);
+            if (!_block.AsSpan().ContainsAnyExcept((byte)0))
             {
                 return null;
             }
 
-            string size = TextOf(_size).Trim(' ');
-            long bytes = size.Length > 0 && !size.AsSpan().ContainsAnyExceptInRange('0', '7')
-                ? Convert.ToInt64(size, fromBase: 8)
-                : throw new InvalidDataException("a header has no size");
-            if ((char)_buffer[TypeOffset] is not ('x' or 'g'))
+            _left = SizeInHeader();
+            _padding = PaddingOf(_left);
+            if ((char)_block[TypeOffset] is not ('x' or 'g'))
             {
-                return (TextOf(_name), bytes);
+                return (TextOf(_name), _left);
             }
 
-            _extended += BlockBytes + bytes;
+            _extended += BlockBytes + Math.Min(_left, ExtendedBytesMax);
             if (_extended > ExtendedBytesMax)
             {
                 throw new InvalidDataException("the extended headers are too large");
             }
-
-            await ReadAsync(bytes, static _ => ValueTask.CompletedTask, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Passes the content of the current file to <paramref name="take"/>, a part at a time.</summary>
-    public async Task ReadAsync(long bytes, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
+    /// <summary>Returns the next bytes of the current file. They fill the buffer unless the file ends.</summary>
+    public async ValueTask<Memory<byte>> ReadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        for (long left = bytes; left > 0; left -= _buffer.Length)
-        {
-            int length = (int)Math.Min(left, _buffer.Length);
-            int padded = (length + BlockBytes - 1) / BlockBytes * BlockBytes;
-            await tar.ReadExactlyAsync(_buffer.AsMemory(0, padded), cancellation).ConfigureAwait(false);
-            await take(_buffer.AsMemory(0, length)).ConfigureAwait(false);
-        }
+        buffer = buffer[..(int)Math.Min(_left, buffer.Length)];
+        await tar.ReadExactlyAsync(buffer, cancellation).ConfigureAwait(false);
+        _left -= buffer.Length;
+        return buffer;
     }
 
-    private string TextOf(Range field) => Encoding.UTF8.GetString(_buffer.AsSpan(field)).Split('\0', 2)[0];
+    private static void WriteOctal(Span<byte> field, long value) =>
+        Encoding.ASCII.GetBytes(Convert.ToString(value, 8).PadLeft(field.Length - 1, '0') + '\0', field);
+
+    private long SizeInHeader()
+    {
+        ReadOnlySpan<byte> field = _block.AsSpan(_size);
+        if (BinaryPrimitives.ReadUInt32BigEndian(field) == BinaryMark
+            && BinaryPrimitives.ReadInt64BigEndian(field[sizeof(uint)..]) is >= 0 and var bytes)
+        {
+            return bytes;
+        }
+
+        string size = TextOf(_size).Trim(' ');
+        return size.Length > 0 && !size.AsSpan().ContainsAnyExceptInRange('0', '7')
+            ? Convert.ToInt64(size, fromBase: 8)
+            : throw new InvalidDataException("a header has no size");
+    }
+
+    private string TextOf(Range field) => Encoding.UTF8.GetString(_block.AsSpan(field)).Split('\0', 2)[0];
 }

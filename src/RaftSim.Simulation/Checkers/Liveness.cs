@@ -293,11 +293,11 @@ internal sealed class Liveness(SimWorld world)
         return true;
     }
 
-    // If the last step of a restore is lost, its server replies only when the leader has dropped the idle restore, after 30 s.
+    // If one of the last two steps of a restore is lost, its server replies only when the leader drops the restore, after 30 s.
     private void RequireAnswers()
     {
-        bool isRestoring = world.Requests.Skip(_over).Any(static request =>
-            request is { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit } });
+        bool isRestoring = world.Requests.Skip(_over).Any(static request => request is
+            { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit } });
         Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no answer");
     }
 

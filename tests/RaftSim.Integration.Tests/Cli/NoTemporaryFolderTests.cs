@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 
@@ -10,7 +11,7 @@ public sealed class NoTemporaryFolderTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: save, inspect and restore work. A large state passes through the data folder and leaves nothing there; a server
+    // Goal: save, inspect and restore work. A large archive passes through the data folder and leaves nothing there; a server
     // without one refuses it with the cause.
     [Theory]
     [InlineData(Engines.Builtin, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
@@ -30,12 +31,15 @@ public sealed class NoTemporaryFolderTests : IDisposable
         string file = Path.Combine(_folder.Path, "a.snap");
         byte[] state = Archives.FilesOf(await File.ReadAllBytesAsync(file))["state.bin"];
         Array.Resize(ref state, 128 << 20);
-        await File.WriteAllBytesAsync(
-            file, Archives.Of("""{"Version":1,"ID":"1","Size":134217728,"StateMachine":"Large"}"""u8.ToArray(), state));
-        Assert.Contains(
-            $"500 (failed to restore from snapshot: {aboutLarge}",
-            await InProcess.FailAsync(_folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address),
-            StringComparison.Ordinal);
+        await using (GZipStream large = new(File.Create(file), CompressionLevel.NoCompression))
+        {
+            await large.WriteAsync(
+                Archives.TarOf("""{"Version":1,"ID":"1","Size":134217728,"StateMachine":"Large"}"""u8.ToArray(), state));
+        }
+
+        (_, string error) =
+            await InProcess.EndAsync(1, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        Assert.Contains($"500 (failed to restore from snapshot: {aboutLarge}", error.Split('\n')[^2], StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder.Path, "raftsim-*", SearchOption.AllDirectories));
     }
 

@@ -113,10 +113,8 @@ public sealed class ArchiveFuzzTests
     {
         try
         {
-            await using MemoryStream state = new();
-            ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), state, CancellationToken.None);
+            ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, CancellationToken.None);
             _ = meta.Created;
-            await ArchiveContents.ReadAsync(state, CancellationToken.None);
             return null;
         }
         catch (InvalidDataException e)

@@ -1,26 +1,208 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Tests the limits of archives that operators save.</summary>
-public sealed class OperatorSnapshotTests
+/// <summary>Tests how archives of many parts are written, sent and refused.</summary>
+public sealed class OperatorSnapshotTests : IDisposable
 {
-    // Goal: no archive is saved that is too large to be restored.
+    private const int Part = Limits.CommandBytesMax;
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: another reader finds the state in an archive of any number of parts. Only what shrinks is compressed.
     [Theory]
-    [InlineData(1_000_000, null)]
-    [InlineData(150, "the state is larger than 150 bytes: an archive of it could not be restored")]
-    public async Task A_state_that_could_not_be_restored_is_not_saved(long bytesMax, string? expected)
+    [InlineData(10, 0)]
+    [InlineData(2 * Part, 0)]
+    [InlineData((2 * Part) + 777, 7 * Part)]
+    public async Task An_archive_has_all_parts(int noise, int zeros)
     {
+        byte[] state = StateOf([.. BlobMachine.Noise(noise), .. new byte[zeros]]);
+        byte[] archive = await SaveAsync(state);
+        Assert.InRange(archive.Length, noise, noise + (zeros / 20) + 4_000);
+        Assert.True(Archives.FilesOf(archive)["state.bin"].AsSpan(SnapshotArchive.HeadBytes).SequenceEqual(state));
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, default);
+        Assert.Equal(noise + zeros, meta.Contents.MachineBytes);
+    }
+
+    // Goal: sizes on both sides of the limit of octal digits are read back, also by the reader of .NET.
+    [Theory]
+    [InlineData((8L << 30) - 1)]
+    [InlineData(8L << 30)]
+    [InlineData(1L << 50)]
+    public async Task A_header_holds_any_size(long bytes)
+    {
+        byte[] header = TarFiles.HeaderOf("state.bin", bytes, DateTimeOffset.UnixEpoch);
+        Assert.Equal(("state.bin", bytes), await new TarFiles(new MemoryStream(header)).NextAsync(default));
+        await using TarReader other = new(new GZipStream(
+            new MemoryStream(Archives.Gzip(header)), CompressionMode.Decompress));
+        Assert.Equal(bytes, (await other.GetNextEntryAsync())!.Length);
+    }
+
+    // Goal: a save whose copy is lost in the middle begins again. One that fails there says why, and leaves no file.
+    [Theory]
+    [InlineData(ServerErrorKind.NotFound)]
+    [InlineData(ServerErrorKind.Refused)]
+    public async Task A_save_that_breaks_off_leaves_no_half(ServerErrorKind kind)
+    {
+        byte[] state = StateOf(BlobMachine.Noise(Part));
+        int copies = 0;
         FakeOperator cluster = new()
         {
-            Script = request => new SavedPartReply(
-                7, 0, default, new byte[100], IsLast: request is SaveSnapshotRequest { Part: 1 }, "numbers"),
+            Script = request => request is not SaveSnapshotRequest save ? null
+                : (copies += save.Part == 0 ? 1 : 0) > 1 ? PartOf(state, save)
+                : save.Part < 3 ? PartOf(BlobMachine.Noise(4 * Part), save) : new ErrorReply(kind, "it is gone"),
         };
-        await using MemoryStream archive = new();
-        ErrorReply? error = await OperatorSnapshot.SaveAsync(
-            cluster, isStale: false, archive, DateTimeOffset.UnixEpoch, CancellationToken.None, bytesMax);
-        Assert.Equal(expected, error?.Text);
-        Assert.Equal(expected is null, archive.Length > 0);
+        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
+        await api.StartAsync();
+        string[] command = ["operator", "snapshot", "save", "a.snap", "-address", api.Urls.Single()];
+        if (kind == ServerErrorKind.Refused)
+        {
+            Assert.Equal(
+                "Failed to get snapshot file: Unexpected response code: 500 (it is gone)",
+                await InProcess.FailAsync(_folder.Path, null, command));
+            Assert.Empty(Directory.GetFiles(_folder.Path));
+            return;
+        }
+
+        await InProcess.EndAsync(0, _folder.Path, null, command);
+        await using FileStream file = File.OpenRead(Path.Combine(_folder.Path, "a.snap"));
+        Assert.Equal(Part, (await SnapshotArchive.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
+        Assert.InRange(file.Length, Part, Part + 4_000);
+    }
+
+    // Goal: frames that were damaged or cut off on their way never count as a whole state.
+    [Fact]
+    public async Task Damaged_frames_are_noticed()
+    {
+        using MemoryStream body = new();
+        SnapshotFrames frames = new(body);
+        await frames.WriteAsync(new SavedPartReply(1, 0, default, new byte[5], IsLast: false, "any"), default);
+        await frames.WriteAsync(new SavedPartReply(1, 1, default, new byte[5], IsLast: true, "any"), default);
+        byte[] whole = body.ToArray();
+        Assert.Null(await ReadAsync(whole));
+        for (int at = 0; at < whole.Length; at++)
+        {
+            byte[] damaged = [.. whole];
+            damaged[at] ^= 1;
+            Assert.True(await ReadAsync(damaged) is InvalidDataException or EndOfStreamException, $"byte {at}");
+            Assert.IsType<EndOfStreamException>(await ReadAsync(whole[..at]));
+        }
+
+        static Task<Exception?> ReadAsync(byte[] bytes) => Record.ExceptionAsync(
+            () => new SnapshotFrames(new MemoryStream(bytes)).ReadAsync(static _ => Task.CompletedTask, null, default));
+    }
+
+    // Goal: a part that is refused because another one was late is sent again, so the state arrives whole and in order.
+    [Fact]
+    public async Task Parts_that_overtake_are_sent_again()
+    {
+        byte[] state = StateOf(BlobMachine.Noise(7 * Part));
+        using MemoryStream written = new();
+        int asked = 0;
+        FakeOperator cluster = new();
+        cluster.Script = request =>
+        {
+            if (request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Write } write)
+            {
+                return null;
+            }
+
+            if (++asked == 2 || (long)write.Step.Number * Part != written.Length)
+            {
+                return new ErrorReply(ServerErrorKind.Refused, "out of order");
+            }
+
+            written.Write(write.Payload.Span);
+            return null;
+        };
+        await new RaftClient(cluster).RestoreAsync(new MemoryStream(await SaveAsync(state)));
+        Assert.True(written.ToArray().AsSpan().SequenceEqual(state));
+        Assert.InRange(asked, 10, 12);
+    }
+
+    // Goal: an archive that changes after it was checked is not committed.
+    [Fact]
+    public async Task Damage_after_the_check_abandons_the_restore()
+    {
+        byte[] archive = await SaveAsync(StateOf(BlobMachine.Noise(Part)));
+        FakeOperator cluster = new();
+        ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, default);
+        archive[Part / 2] ^= 1;
+        await Assert.ThrowsAsync<InvalidDataException>(
+            () => OperatorSnapshot.RestoreAsync(cluster, meta, new MemoryStream(archive), default));
+        Assert.DoesNotContain(cluster.Requests, request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
+        Assert.Equal(RestoreVerb.Abandon, cluster.Requests.OfType<RestoreSnapshotRequest>().Last().Step.Verb);
+    }
+
+    // Goal: a state that claims more than the disk has is refused at its header, and the caller gets that line although it is
+    // still sending.
+    [Fact]
+    public async Task A_claimed_size_is_refused_before_it_is_read()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, folder: Path.Combine(_folder.Path, "data"));
+        await using WebApplication api = OperatorWebHost.Create(cluster.Servers[0], "127.0.0.1:0");
+        await api.StartAsync();
+        byte[] start = Archives.Gzip(TarFiles.HeaderOf("state.bin", 1L << 50, DateTimeOffset.UnixEpoch));
+        await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "a.snap"), [.. start, .. new byte[7 * Part]]);
+        Assert.Matches(
+            @"failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB\)$",
+            await InProcess.FailAsync(
+                _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
+    }
+
+    // Goal: a file that would not fit is refused before it is written.
+    [Fact]
+    public void A_file_does_not_grow_beyond_its_disk()
+    {
+        using FileStream file = File.Create(Path.Combine(_folder.Path, "a.snap"));
+        DiskSpace.RequireRoom(file, 1_000);
+        Assert.Matches(
+            " of free disk space, but the archive needs at least 1024 TiB more, and 256 MiB must stay free$",
+            Assert.Throws<IOException>(() => DiskSpace.RequireRoom(file, 1L << 50)).Message);
+    }
+
+    // Goal: a temporary folder in memory is the last choice.
+    [Fact]
+    public void A_folder_on_a_disk_comes_before_one_in_memory()
+    {
+        if (OperatingSystem.IsLinux() && Directory.Exists("/dev/shm") && !DiskSpace.IsMemory(AppContext.BaseDirectory))
+        {
+            DirectoryInfo memory = Directory.CreateDirectory($"/dev/shm/{Path.GetRandomFileName()}");
+            (bool isMemory, string[] order) =
+                (DiskSpace.IsMemory(memory.FullName), [.. TemporaryFile.BestFirst([memory.FullName, AppContext.BaseDirectory])]);
+            memory.Delete();
+            Assert.True(isMemory);
+            Assert.Equal([AppContext.BaseDirectory, memory.FullName], order);
+        }
+    }
+
+    private static byte[] StateOf(byte[] blob)
+    {
+        using ISnapshotSource source = new ReplicatedState().Capture(new SessionMachine(new BlobMachine(blob)), new(1), default)!;
+        byte[] state = new byte[blob.Length + 4_096];
+        return state[..new SnapshotOp(1, SnapshotOpKind.Read, Buffer: state).Fill(source)];
+    }
+
+    private static SavedPartReply PartOf(byte[] state, SaveSnapshotRequest request)
+    {
+        ReadOnlyMemory<byte> rest = state.AsMemory((int)request.Part * Part);
+        return new(7, request.Part, default, rest[..Math.Min(rest.Length, Part)], IsLast: rest.Length < Part, "numbers");
+    }
+
+    private static async Task<byte[]> SaveAsync(byte[] state)
+    {
+        using MemoryStream archive = new();
+        await new RaftClient(new FakeOperator { Script = request => PartOf(state, (SaveSnapshotRequest)request) })
+            .SaveAsync(archive);
+        return archive.ToArray();
     }
 }

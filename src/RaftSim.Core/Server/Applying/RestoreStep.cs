@@ -35,4 +35,10 @@ public sealed record RestoreStep(RestoreVerb Verb, LogIndex Restore = default, u
 
     /// <summary>In the commit that a state on disk receives: describes the new state. It is not part of the log.</summary>
     internal StateCheckpoint? Checkpoint { get; init; }
+
+    /// <summary>
+    /// To begin: the size of the saved state. The restore is then refused at once if a server lacks the disk space for it, or
+    /// runs a version that cannot take so much. Default: 0, for not known.
+    /// </summary>
+    public long Bytes { get; init; }
 }

@@ -77,7 +77,8 @@ internal sealed class LeaderAutopilot(
     /// <summary>Handles a server's answer to the request for stats.</summary>
     public void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
     {
-        members.SenderOf(envelope)!.IsDiskFull = reply.IsDiskFull;
+        Member sender = members.SenderOf(envelope)!;
+        (sender.IsDiskFull, sender.FreeBytes) = (reply.IsDiskFull, reply.FreeBytes);
 
         // A report counts only if it comes from the configured data folder and place. The former self of a wiped server
         // must not look healthy because of what its successor reports, nor an original because of its copy.

@@ -37,7 +37,7 @@ internal sealed class Leadership
         Proposer = new Proposer(self, callers, _state, compatibility, _clock, gate);
         _ticks = new Ticks(self, identities, applier, _clock, Proposer);
         _ticks.NoteEmptyState();
-        RestoreSteps = new RestoreSteps(self, identities, callers, applier.Restores, compatibility, Proposer);
+        RestoreSteps = new RestoreSteps(self, identities, members, callers, applier.Restores, compatibility, Proposer);
     }
 
     public LeaderAutopilot Autopilot { get; }

@@ -1,3 +1,5 @@
+using RaftSim.Raft;
+
 namespace RaftSim.Server;
 
 // Each step of a restore is a command in the log, and the state changes when the last step is applied. So consensus itself
@@ -13,8 +15,8 @@ namespace RaftSim.Server;
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreSteps(
-    ThisServer self, Identities identities, Callers callers, RestoreProgress restores, Compatibility compatibility,
-    Proposer proposer)
+    ThisServer self, Identities identities, MemberDirectory members, Callers callers, RestoreProgress restores,
+    Compatibility compatibility, Proposer proposer)
 {
     private LogIndex _lastStep;
 
@@ -29,10 +31,16 @@ internal sealed class RestoreSteps(
             return;
         }
 
+        if (request.Step.Verb == RestoreVerb.Begin && LackOfSpace(request.Step.Bytes, now) is { } lack)
+        {
+            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, lack));
+            return;
+        }
+
         if (request.Step.Verb == RestoreVerb.Commit && !restores.IsVerified(request.Step.Restore, out ErrorReply? refusal))
         {
             // The step that verifies may be among committed entries that wait to be handed out.
-            if (refusal is not null && self.BuiltIn is not { IsHoldingCommitted: true })
+            if (refusal is not null && !self.Raft.IsHoldingCommitted)
             {
                 callers.Complete(pending, refusal);
             }
@@ -84,4 +92,20 @@ internal sealed class RestoreSteps(
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>
     public void Stop() => NextDeadline = MonoTime.Never;
+
+    // What a failed server has reported may no longer be true.
+    private string? LackOfSpace(long bytes, MonoTime now)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            long? free = server.Id == self.Id ? self.FreeBytes()
+                : members.IsAlive(server, now) ? members.Find(server)?.FreeBytes : null;
+            if (RestoreSpace.Problem(members.Display(server.Id), bytes, free) is { } problem)
+            {
+                return problem;
+            }
+        }
+
+        return null;
+    }
 }

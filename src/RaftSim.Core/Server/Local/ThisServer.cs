@@ -19,6 +19,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     public bool HasStateOnDisk => Machine is IDiskStateMachine;
 
+    /// <inheritdoc cref="Storage.IDisk.FreeBytes"/>
+    public Func<long?> FreeBytes { get; init; } = static () => null;
+
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 

@@ -53,7 +53,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
             }
             else if (announcement.CommandLevel < pending.Request.Level)
             {
-                callers.Complete(pending, TooOld(server.Id, announcement));
+                callers.Complete(pending, TooOld(server.Id, announcement, pending.Request));
                 return true;
             }
         }
@@ -79,17 +79,24 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     public ErrorReply? ObjectionForLeader(ServerRequest request) =>
         request.Level > 0 && members.FindLeader(self.Raft.Leader)?.Announcement is { } announcement
         && announcement.CommandLevel < request.Level
-            ? TooOld(self.Raft.Leader, announcement)
+            ? TooOld(self.Raft.Leader, announcement, request)
             : null;
 
     /// <summary>
     /// Whether a request must wait until the leader's release is known. An older one would overlook the version that a command
-    /// requires, and append the command.
+    /// requires or the size of a restore, and append the command.
     /// </summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
-        request is ProposeRequest { RequiredVersion: > 0 } && members.FindLeader(self.Raft.Leader)?.Announcement is null;
+        request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
+        && members.FindLeader(self.Raft.Leader)?.Announcement is null;
 
-    private ErrorReply TooOld(ServerId server, Announcement announcement) => new(
-        ServerErrorKind.Refused,
-        $"{members.Display(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
+    private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
+    {
+        string what = request is RestoreSnapshotRequest { IsLarge: true }
+            ? $"restore more than {ByteCount.Text(Limits.RestoreBytesMax)}"
+            : "do this";
+        return new(
+            ServerErrorKind.Refused,
+            $"{members.Display(server)} runs version {announcement.Version}, which cannot {what}: upgrade it first");
+    }
 }

@@ -36,6 +36,9 @@ public sealed class Member
     /// <summary>Whether its disk was full when it last reported to this server.</summary>
     public bool IsDiskFull { get; internal set; }
 
+    /// <summary>The free space that it last reported to this server, if any.</summary>
+    internal long? FreeBytes { get; set; }
+
     /// <summary>
     /// When its latest answer to this server arrived, which proves that messages pass both ways.
     /// <see langword="null"/>: never.

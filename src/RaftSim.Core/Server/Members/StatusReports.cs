@@ -72,6 +72,7 @@ internal sealed class StatusReports(
             {
                 Checksums = checksums.Latest.Samples,
                 IsDiskFull = log.IsDiskFull,
+                FreeBytes = self.FreeBytes(),
                 RosterVersion = members.Roster.Version,
             }));
     }

@@ -227,6 +227,9 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
     /// <summary>Whether its disk is full. Servers of older versions do not report it.</summary>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>The free space on its disk; <see langword="null"/> if that is not known.</summary>
+    public long? FreeBytes { get; init; }
+
     /// <summary>The version of the leader's roster that the server has.</summary>
     internal ulong RosterVersion { get; init; }
 

@@ -130,8 +130,8 @@ internal sealed class RequestTable(
     /// restored. The result comes, unless the restore ends or the leader is lost.
     /// </summary>
     public bool HasNoTimeLimit(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
-        && (pending.IsCommitted || (restore.Step.Verb == RestoreVerb.Commit && applier.Restores.IsOpen(restore.Step.Restore)
-            && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
+        && (pending.IsCommitted || (restore.Step.Verb is RestoreVerb.Verify or RestoreVerb.Commit
+            && applier.Restores.IsOpen(restore.Step.Restore) && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
 
     /// <summary>Returns what a request has achieved when its time is up; <see langword="null"/> for most kinds.</summary>

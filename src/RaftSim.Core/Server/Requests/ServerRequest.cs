@@ -270,7 +270,10 @@ public sealed record RestoreSnapshotRequest(RestoreStep Step, ReadOnlyMemory<byt
     /// <inheritdoc/>
     public override bool IsWrite => true;
 
-    internal override int Level => ClusterCommand.Level;
+    /// <summary>Whether the state is too large for servers that keep their whole log in memory.</summary>
+    internal bool IsLarge => Step.Bytes > Limits.RestoreBytesMax;
+
+    internal override int Level => IsLarge ? ClusterCommand.ClockLevel : ClusterCommand.Level;
 }
 
 /// <summary>Reads records of the cluster. Answer: <see cref="RecordsReply"/>.</summary>

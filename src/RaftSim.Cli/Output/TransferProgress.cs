@@ -1,0 +1,66 @@
+using System.Globalization;
+using RaftSim.Runtime;
+using Spectre.Console.Rendering;
+
+namespace RaftSim.Cli.Output;
+
+/// <summary>
+/// Shows how far a large transfer has come: on a terminal in one line that is redrawn and removed at the end, and elsewhere in a
+/// line now and then. Both go to the output for errors. A small transfer shows nothing. Thread-safe.
+/// </summary>
+internal sealed class TransferProgress(Terminal terminal) : IDisposable
+{
+    private const long QuietBytesMax = 8 << 20;
+
+    private readonly Lock _showing = new();
+    private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.Screen is null ? 2 : 0.1);
+    private readonly PinnedLines? _line = terminal.Screen is { } screen ? new(screen) : null;
+    private (string? Name, long BegunAt, long? ShownAt) _stage;
+
+    /// <summary>Reports the bytes that a stage has handled, and how many it has in all if that is known.</summary>
+    public void Report(string stage, long done, long? all = null)
+    {
+        lock (_showing)
+        {
+            TimeProvider time = terminal.Time;
+            _stage = string.Equals(stage, _stage.Name, StringComparison.Ordinal) ? _stage : (stage, time.GetTimestamp(), null);
+            if (done <= QuietBytesMax || (done != all && _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval))
+            {
+                return;
+            }
+
+            _stage.ShownAt = time.GetTimestamp();
+            double seconds = Math.Max(time.GetElapsedTime(_stage.BegunAt).TotalSeconds, 0.001);
+            string share = all is > 0 and long whole
+                ? string.Create(CultureInfo.InvariantCulture, $" of {ByteCount.Text(whole)} ({done * 100 / whole}%)")
+                : "";
+            string text = $"{stage}: {ByteCount.Text(done)}{share}, {ByteCount.Text((long)(done / seconds))}/s";
+            if (_line is null)
+            {
+                terminal.Error.WriteLine(text);
+            }
+            else
+            {
+                _line.Show([[new Segment(text)]]);
+            }
+        }
+    }
+
+    /// <summary>Returns a stream that reports how much of a file was read.</summary>
+    public Stream Follow(string stage, Stream file)
+    {
+        long done = 0;
+        return new ObservedStream(file, piece =>
+        {
+            if (!piece.IsEmpty)
+            {
+                Report(stage, done += piece.Length, file.CanSeek ? file.Length : null);
+            }
+
+            return ValueTask.CompletedTask;
+        });
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _line?.Dispose();
+}

@@ -1,0 +1,164 @@
+using System.Buffers;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using RaftSim.Server;
+using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
+
+namespace RaftSim.DotNext;
+
+// What could break, and why it does not:
+// 1. The order of entries. One is copied only if it is the next that the server lacks, whether it is offered or read back.
+// 2. A read that misses a committed write. The server holds a confirmed read until it has taken the entries through Last.
+// 3. A deadlock. DotNext never waits for room, because it would hold a lock of its log that the server's loop may need. And a
+//    state machine that waits for a skip gets the entries up to the one that agrees on it, whatever their size.
+
+/// <summary>
+/// Brings committed entries from DotNext's log to the server. Only a bounded number of bytes is copied and not yet applied.
+/// Further entries stay in the log, and are read back when there is room. Thread-safe.
+/// </summary>
+/// <param name="wake">Called when there are new entries.</param>
+internal sealed class HandOver(Action wake)
+{
+    // What an entry costs in memory beside its payload.
+    private const int EntryBytes = 256;
+    private const int SkipBytesMax = 1_024;
+
+    private readonly Lock _gate = new();
+    private readonly List<LogEntry> _copied = [];
+    private readonly Queue<(long Index, int Bytes)> _unapplied = new();
+    private long _bytes;
+    private long _last;
+
+    // The entries through this index are copied, or are in an installed snapshot.
+    private long _done;
+    private long _lastSkip;
+    private long _applied;
+
+    /// <summary>No entry is copied while this many bytes are not yet applied.</summary>
+    public long BytesMax { get; init; } = 16 << 20;
+
+    /// <summary>The last index that the server's settings ask to skip. There is no bound until it is applied.</summary>
+    public long SkipWanted { get; init; }
+
+    /// <summary>The last committed entry for the server.</summary>
+    public LogIndex Last => new((ulong)Volatile.Read(ref _last));
+
+    /// <summary>The last entry that agrees on a skip and had to stay in the log.</summary>
+    public LogIndex LastSkip => new((ulong)Volatile.Read(ref _lastSkip));
+
+    /// <summary>The latest reading from the log. It must have ended before the log is closed.</summary>
+    public Task Reading { get; private set; } = Task.CompletedTask;
+
+    private bool HasRoom => _bytes < BytesMax || _done < _lastSkip || _applied < SkipWanted;
+
+    /// <summary>Takes the next committed entry from DotNext.</summary>
+    public void Offer(in DotNextEntry entry)
+    {
+        if (!IsForServer(entry, out ReadOnlySequence<byte> payload))
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (_done >= _last && HasRoom)
+            {
+                Copy(entry, payload);
+            }
+            else if (IsSkip(entry, payload))
+            {
+                _lastSkip = entry.Index;
+            }
+
+            _last = entry.Index;
+        }
+
+        MappedPages.Release(entry);
+        wake();
+    }
+
+    /// <summary>Drops the entries that an installed snapshot includes.</summary>
+    public void DropThrough(long index)
+    {
+        lock (_gate)
+        {
+            _done = Math.Max(_done, index);
+            _copied.RemoveAll(entry => (long)entry.Index.Value <= index);
+        }
+    }
+
+    /// <summary>Moves the copied entries into a list. Only the server's loop may call this.</summary>
+    /// <param name="entries">The list.</param>
+    /// <param name="applied">The last entry that the server has applied.</param>
+    /// <param name="log">The log, for the entries that have stayed there.</param>
+    /// <param name="stopping">Ends a reading.</param>
+    public void TakeTo(List<LogEntry> entries, LogIndex applied, WriteAheadLog log, CancellationToken stopping)
+    {
+        (long From, long To) lacking;
+        lock (_gate)
+        {
+            _applied = (long)applied.Value;
+            while (_unapplied.TryPeek(out (long Index, int Bytes) oldest) && oldest.Index <= _applied)
+            {
+                _bytes -= _unapplied.Dequeue().Bytes;
+            }
+
+            lacking = (_done + 1, HasRoom ? _last : 0);
+        }
+
+        if (lacking.From <= lacking.To && Reading.IsCompletedSuccessfully)
+        {
+            Reading = ReadAsync(log, lacking.From, lacking.To, stopping);
+        }
+
+        lock (_gate)
+        {
+            entries.AddRange(_copied);
+            _copied.Clear();
+        }
+    }
+
+    private static bool IsForServer(in DotNextEntry entry, out ReadOnlySequence<byte> payload)
+    {
+        payload = default;
+        return entry is { IsSnapshot: false, IsConfiguration: false, CommandId: not null } && entry.TryGetPayload(out payload);
+    }
+
+    private static bool IsSkip(in DotNextEntry entry, in ReadOnlySequence<byte> payload) =>
+        payload.Length <= SkipBytesMax && SkipsAhead.IsSkip((EntryKind)entry.CommandId!, payload.ToArray());
+
+    private void Copy(in DotNextEntry entry, in ReadOnlySequence<byte> payload)
+    {
+        if (entry.Index > _done)
+        {
+            _copied.Add(new(new((ulong)entry.Index), new((ulong)entry.Term), (EntryKind)entry.CommandId!, payload.ToArray()));
+            _unapplied.Enqueue((entry.Index, (int)payload.Length + EntryBytes));
+            (_done, _bytes) = (entry.Index, _bytes + payload.Length + EntryBytes);
+        }
+    }
+
+    private async Task ReadAsync(WriteAheadLog log, long from, long to, CancellationToken stopping)
+    {
+        using (WriteAheadLog.LogEntryReader entries = await log.ReadAsync(from, to, stopping).ConfigureAwait(false))
+        {
+            foreach (DotNextEntry entry in entries)
+            {
+                lock (_gate)
+                {
+                    if (!HasRoom)
+                    {
+                        break;
+                    }
+
+                    if (IsForServer(entry, out ReadOnlySequence<byte> payload))
+                    {
+                        Copy(entry, payload);
+                    }
+                }
+
+                MappedPages.Release(entry);
+            }
+        }
+
+        wake();
+    }
+}

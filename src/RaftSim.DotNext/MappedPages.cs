@@ -1,0 +1,32 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using RaftSim.Runtime;
+using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
+
+namespace RaftSim.DotNext;
+
+/// <summary>DotNext keeps every page of its log mapped. This returns the memory of those that were used.</summary>
+internal static class MappedPages
+{
+    // Small entries release their page only once in this many bytes.
+    private const int StepBytes = 64 << 10;
+
+    /// <summary>Releases the pages of an entry. Must be called within the read that has returned it.</summary>
+    public static void Release(in DotNextEntry entry)
+    {
+        if (entry.IsSnapshot || !entry.TryGetPayload(out ReadOnlySequence<byte> payload))
+        {
+            return;
+        }
+
+        foreach (ReadOnlyMemory<byte> piece in payload)
+        {
+            if (MemoryMarshal.TryGetMemoryManager(piece, out MemoryManager<byte>? page, out int start, out int length)
+                && start / StepBytes != (start + length) / StepBytes
+                && page.GetSpan() is { Length: StoredEntries.DataPageBytes } whole)
+            {
+                MappedMemory.Release(whole);
+            }
+        }
+    }
+}

@@ -1,0 +1,155 @@
+using System.Globalization;
+using System.IO.Compression;
+using System.Security.Cryptography;
+using System.Text;
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Writes a <see cref="SnapshotArchive"/> in one pass. Each part of the state becomes a gzip member of its own (RFC 1952 §2.2),
+/// so that parts are compressed in parallel, and only if that pays. The size of the state stands before the state, so the first
+/// member is not compressed, and is overwritten at the end.
+/// </summary>
+/// <param name="archive">Receives the archive, from its current position on. It must be able to seek.</param>
+/// <param name="now">The time that the archive records.</param>
+internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsyncDisposable
+{
+    // A part is compressed if this many pieces from all over it shrink by a fifth.
+    private const int Samples = 4;
+    private const int SampleBytes = 4_096;
+
+    private static readonly int _packingMax = Math.Clamp(Environment.ProcessorCount, 3, 6);
+
+    private readonly long _start = archive.Position;
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private readonly Queue<(Task Written, MemoryStream Buffer)> _packing = new();
+    private Task _written = Task.CompletedTask;
+    private bool _isComplete;
+
+    /// <summary>The bytes of <c>state.bin</c> so far.</summary>
+    public long StateBytes { get; private set; }
+
+    /// <summary>
+    /// Adds a part, whose content must stay as it is. Part 0 begins the archive anew, and the last part completes it. Throws
+    /// <see cref="IOException"/> before the disk is full.
+    /// </summary>
+    public async Task AddAsync(SavedPartReply part, CancellationToken cancellation)
+    {
+        ReadOnlyMemory<byte> content = part.Content;
+        if (part.Part == 0)
+        {
+            await _written.ConfigureAwait(false);
+            archive.SetLength(_start);
+            _hash.GetHashAndReset();
+            content = (byte[])[.. SnapshotArchive.Head(), .. content.Span];
+            StateBytes = 0;
+        }
+
+        StateBytes += content.Length;
+        if (part is { Part: 0, IsLast: true })
+        {
+            _hash.AppendData(content.Span);
+            content = (byte[])[.. Before(part), .. content.Span, .. After(part)];
+            await PackAsync(content, CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
+            await _written.ConfigureAwait(false);
+            _isComplete = true;
+            return;
+        }
+
+        if (part.Part == 0)
+        {
+            await PackAsync(Before(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
+        }
+
+        await PackAsync(content, level: null, cancellation).ConfigureAwait(false);
+        _hash.AppendData(content.Span);
+        if (part.IsLast)
+        {
+            await PackAsync(After(part), CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
+            await _written.ConfigureAwait(false);
+            archive.Position = _start;
+            await PackAsync(Before(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
+            await _written.ConfigureAwait(false);
+            archive.Position = archive.Length;
+            _isComplete = true;
+        }
+    }
+
+    /// <summary>Waits until nothing uses the stream any longer, and removes an archive that is not complete.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _hash.Dispose();
+        if (!_isComplete)
+        {
+            archive.SetLength(_start);
+        }
+    }
+
+    private static void Pack(ReadOnlySpan<byte> content, CompressionLevel level, MemoryStream buffer)
+    {
+        buffer.SetLength(0);
+        using GZipStream gzip = new(buffer, level, leaveOpen: true);
+        gzip.Write(content);
+    }
+
+    private static CompressionLevel LevelFor(ReadOnlySpan<byte> content, MemoryStream buffer)
+    {
+        Span<byte> sample = stackalloc byte[Samples * SampleBytes];
+        if (content.Length < sample.Length)
+        {
+            return CompressionLevel.Fastest;
+        }
+
+        for (int i = 0; i < Samples; i++)
+        {
+            content.Slice(content.Length / Samples * i, SampleBytes).CopyTo(sample[(i * SampleBytes)..]);
+        }
+
+        Pack(sample, CompressionLevel.Fastest, buffer);
+        return buffer.Length <= sample.Length * 4 / 5 ? CompressionLevel.Fastest : CompressionLevel.NoCompression;
+    }
+
+    // Begins to write a member after all earlier ones. Waits only if too many are under way.
+    private async Task PackAsync(ReadOnlyMemory<byte> content, CompressionLevel? level, CancellationToken cancellation)
+    {
+        (Task free, MemoryStream buffer) = _packing.Count < _packingMax ? (Task.CompletedTask, new()) : _packing.Dequeue();
+        await free.ConfigureAwait(false);
+        Task earlier = _written;
+        _written = Task.Run(WriteAsync, CancellationToken.None);
+        _packing.Enqueue((_written, buffer));
+
+        async Task WriteAsync()
+        {
+            buffer.Capacity = Math.Max(buffer.Capacity, content.Length + SampleBytes);
+            Pack(content.Span, level ?? LevelFor(content.Span, buffer), buffer);
+            await earlier.ConfigureAwait(false);
+            DiskSpace.RequireRoom(archive, buffer.Length);
+            await archive.WriteAsync(buffer.GetBuffer().AsMemory(0, (int)buffer.Length), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    // Spaces keep the length the same for every size of the state.
+    private byte[] MetaOf(SavedPartReply part)
+    {
+        const int DigitsMax = 19;
+        string json = SnapshotArchive.JsonOf(ArchiveMeta.Of(part.Last, part.StateMachine, StateBytes, now));
+        int digits = StateBytes.ToString(CultureInfo.InvariantCulture).Length;
+        return Encoding.UTF8.GetBytes(json + new string(' ', DigitsMax - digits));
+    }
+
+    private byte[] Before(SavedPartReply part) =>
+        [.. FileOf(SnapshotArchive.MetaName, MetaOf(part)), .. TarFiles.HeaderOf(SnapshotArchive.StateName, StateBytes, now)];
+
+    private byte[] After(SavedPartReply part)
+    {
+        string sums = SnapshotArchive.Line(SHA256.HashData(MetaOf(part)), SnapshotArchive.MetaName)
+            + SnapshotArchive.Line(_hash.GetHashAndReset(), SnapshotArchive.StateName);
+        byte[] file = FileOf(SnapshotArchive.SumsName, Encoding.ASCII.GetBytes(sums));
+        return [.. new byte[TarFiles.PaddingOf(StateBytes)], .. file, .. new byte[2 * TarFiles.BlockBytes]];
+    }
+
+    private byte[] FileOf(string name, byte[] content) =>
+        [.. TarFiles.HeaderOf(name, content.Length, now), .. content, .. new byte[TarFiles.PaddingOf(content.Length)]];
+}

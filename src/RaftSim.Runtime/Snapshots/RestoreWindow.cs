@@ -1,0 +1,59 @@
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Sends the parts of a restore, several at a time. A part that overtakes another one is refused without any effect. It is then
+/// sent again, and the rest go one by one.
+/// </summary>
+/// <param name="write">Sends the part with a number.</param>
+internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<ServerReply>> write)
+{
+    private const int PartsMax = 4;
+
+    private readonly Queue<Part> _sent = new();
+    private readonly Stack<byte[]> _free = new();
+    private int _width = PartsMax;
+    private byte[]? _buffer;
+
+    /// <summary>The number of parts so far.</summary>
+    public ulong Count { get; private set; }
+
+    /// <summary>The place for the next part.</summary>
+    public Memory<byte> Buffer => _buffer ??= _free.TryPop(out byte[]? free) ? free : new byte[Limits.CommandBytesMax];
+
+    /// <summary>Sends the start of <see cref="Buffer"/>, and waits for room. Returns the error of any part.</summary>
+    public Task<ErrorReply?> SendAsync(int length)
+    {
+        _sent.Enqueue(new Part(Count, _buffer!, length, IsAlone: _sent.Count == 0, write(Count, Buffer[..length])));
+        _buffer = null;
+        Count++;
+        return WaitAsync(isEnd: false);
+    }
+
+    /// <summary>Waits for all parts. Returns the error of any.</summary>
+    public Task<ErrorReply?> EndAsync() => WaitAsync(isEnd: true);
+
+    private async Task<ErrorReply?> WaitAsync(bool isEnd)
+    {
+        while (_sent.Count >= (isEnd ? 1 : _width))
+        {
+            Part part = _sent.Dequeue();
+            if (await part.Reply.ConfigureAwait(false) is ErrorReply error)
+            {
+                _width = 1;
+                if (part.IsAlone || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
+                    || await write(part.Number, part.Bytes.AsMemory(0, part.Length)).ConfigureAwait(false) is ErrorReply)
+                {
+                    return error;
+                }
+            }
+
+            _free.Push(part.Bytes);
+        }
+
+        return null;
+    }
+
+    private readonly record struct Part(ulong Number, byte[] Bytes, int Length, bool IsAlone, Task<ServerReply> Reply);
+}

@@ -1,0 +1,135 @@
+using System.Buffers.Binary;
+using System.Text;
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>The kinds of <see cref="SnapshotFrames"/>. The numbers are sent, so they must never change.</summary>
+internal enum FrameKind : byte
+{
+    /// <summary>A saved state begins, or begins again. Index and term in 8 bytes each, then the state machine's name.</summary>
+    Begin = 1,
+
+    /// <summary>The next bytes of the state.</summary>
+    Part = 2,
+
+    /// <summary>The request has succeeded. For a save, the last bytes of the state.</summary>
+    End = 3,
+
+    /// <summary>The request has failed. The reason, in UTF-8.</summary>
+    Failure = 4,
+
+    /// <summary>The bytes of a restore that were sent, and all its bytes, in 8 bytes each.</summary>
+    Progress = 5,
+}
+
+/// <summary>
+/// The reply to a save or restore for a caller that accepts <see cref="MediaType"/>. An archive cannot be sent before it is
+/// complete, but frames can. Each has its kind, its length and a CRC-32C of these and its content, and then the content.
+/// </summary>
+/// <param name="stream">The body of the reply.</param>
+internal sealed class SnapshotFrames(Stream stream)
+{
+    /// <summary>The name of the format, with its number.</summary>
+    public const string MediaType = "application/vnd.raftsim.snapshot-frames.v1";
+
+    private const int ChecksumOffset = 1 + sizeof(int);
+    private const int PairBytes = 2 * sizeof(long);
+
+    private readonly byte[] _header = new byte[ChecksumOffset + sizeof(uint)];
+
+    /// <summary>Writes a frame.</summary>
+    public async Task WriteAsync(FrameKind kind, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    {
+        _header[0] = (byte)kind;
+        BinaryPrimitives.WriteInt32LittleEndian(_header.AsSpan(1), content.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(_header.AsSpan(ChecksumOffset), ChecksumOf(content.Span));
+        await stream.WriteAsync(_header, cancellation).ConfigureAwait(false);
+        await stream.WriteAsync(content, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Writes a part of a saved state.</summary>
+    public async Task WriteAsync(SavedPartReply part, CancellationToken cancellation)
+    {
+        if (part.Part == 0)
+        {
+            byte[] begin = [.. Pair(part.Last.Index.Value, part.Last.Term.Value), .. Encoding.UTF8.GetBytes(part.StateMachine)];
+            await WriteAsync(FrameKind.Begin, begin, cancellation).ConfigureAwait(false);
+        }
+
+        await WriteAsync(part.IsLast ? FrameKind.End : FrameKind.Part, part.Content, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Writes the progress of a restore.</summary>
+    public Task WriteProgressAsync(long sent, long all, CancellationToken cancellation) =>
+        WriteAsync(FrameKind.Progress, Pair((ulong)sent, (ulong)all), cancellation);
+
+    /// <summary>
+    /// Reads to the end. Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
+    /// <see cref="InvalidDataException"/> for damage, and <see cref="EndOfStreamException"/> if the reply breaks off.
+    /// </summary>
+    /// <param name="take">Gets the parts of a saved state; <see langword="null"/> for a restore.</param>
+    /// <param name="report">Gets the progress of a restore.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    public async Task<string?> ReadAsync(
+        Func<SavedPartReply, Task>? take, Action<long, long>? report, CancellationToken cancellation)
+    {
+        SavedPartReply? next = null;
+        while (true)
+        {
+            (FrameKind kind, byte[] content) = await ReadFrameAsync(cancellation).ConfigureAwait(false);
+            switch (kind)
+            {
+                case FrameKind.Failure:
+                    return Encoding.UTF8.GetString(content);
+                case FrameKind.Begin when content.Length >= PairBytes:
+                    LogPosition last = new(new(NumberIn(content, 0)), new(NumberIn(content, 1)));
+                    next = new(0, 0, last, default, IsLast: false, Encoding.UTF8.GetString(content.AsSpan(PairBytes)));
+                    break;
+                case FrameKind.Part or FrameKind.End when take is not null && next is not null:
+                    await take(next with { Content = content, IsLast = kind == FrameKind.End }).ConfigureAwait(false);
+                    next = next with { Part = next.Part + 1 };
+                    break;
+                case FrameKind.Progress when content.Length == PairBytes:
+                    report?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
+                    break;
+                case FrameKind.End when take is null:
+                    break;
+                default:
+                    throw Damaged();
+            }
+
+            if (kind == FrameKind.End)
+            {
+                return null;
+            }
+        }
+    }
+
+    private static InvalidDataException Damaged() => new("the reply was damaged on its way");
+
+    private static ulong NumberIn(byte[] pair, int place) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(pair.AsSpan(place * sizeof(long)));
+
+    private static byte[] Pair(ulong first, ulong second)
+    {
+        byte[] pair = new byte[PairBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(pair, first);
+        BinaryPrimitives.WriteUInt64LittleEndian(pair.AsSpan(sizeof(long)), second);
+        return pair;
+    }
+
+    private uint ChecksumOf(ReadOnlySpan<byte> content) =>
+        Crc32C.Compute(content, Crc32C.Compute(_header.AsSpan(..ChecksumOffset)));
+
+    private async Task<(FrameKind Kind, byte[] Content)> ReadFrameAsync(CancellationToken cancellation)
+    {
+        await stream.ReadExactlyAsync(_header, cancellation).ConfigureAwait(false);
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(1));
+        byte[] content = length <= Limits.MessageBytesMax ? GC.AllocateUninitializedArray<byte>((int)length) : throw Damaged();
+        await stream.ReadExactlyAsync(content, cancellation).ConfigureAwait(false);
+        return ChecksumOf(content) == BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(ChecksumOffset))
+            ? ((FrameKind)_header[0], content)
+            : throw Damaged();
+    }
+}
