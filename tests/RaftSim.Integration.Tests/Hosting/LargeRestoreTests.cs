@@ -19,7 +19,8 @@ public sealed class LargeRestoreTests
     public async Task A_state_of_many_parts_is_saved_and_restored(string engine)
     {
         using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new BlobMachine(_state), engine: engine);
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: _ => new BlobMachine(_state), configure: KeepLeader, engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer asked = cluster.Servers.First(server => server != leader);
         RaftClient client = new(asked);
@@ -80,6 +81,13 @@ public sealed class LargeRestoreTests
         }
     }
 
+    // An election on a busy machine would abort a restore.
+    private static void KeepLeader(RaftServerOptions options)
+    {
+        options.ElectionTimeout = options.FailureTimeout = Duration.Seconds(60);
+        options.RequestTimeout = Duration.Seconds(80);
+    }
+
     private static Task<ServerReply> BeginAsync(LocalServer asked, long bytes) => asked
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
         .WaitAsync(Quick.SafetyNet);
@@ -89,6 +97,7 @@ public sealed class LargeRestoreTests
         LoopbackHub hub = new();
         return Quick.StartAsync(folder: folder, stateMachine: _ => new SumMachine(), configure: options =>
         {
+            KeepLeader(options);
             ServerAddress address = options.Address = new($"{options.Name}:1");
             options.Transport = received => new Changing(hub.Connect(address, received), change);
         });
