@@ -106,7 +106,8 @@ public sealed class ServerNode
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
         _tenures = new Tenures(_self, identities, _applier, _leadership.Proposer);
         _skips = new SkipAgreement(
-            _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer);
+            _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer,
+            _snapshots.Sender.IsWaitingBefore);
 
         _reads = new Reads(_self, identities, _members, callers.Pending);
         _queries = new Queries(identities, callers, _applier, _applier.Gate);

@@ -37,6 +37,9 @@ internal sealed class FileSum : IDiskStateMachine
     /// <summary>Called when a restore begins.</summary>
     public Action Restoring { get; set; } = static () => { };
 
+    /// <summary>Called when it is captured.</summary>
+    public Action Capturing { get; set; } = static () => { };
+
     public LogIndex? DurableIndex => Lags ? LogIndex.Zero : null;
 
     public string SnapshotName => nameof(SumMachine);
@@ -80,6 +83,7 @@ internal sealed class FileSum : IDiskStateMachine
     public ISnapshotSource Capture()
     {
         Captures++;
+        Capturing();
         return ByteSnapshot.Of((byte[])[.. BitConverter.GetBytes(_sum), .. new byte[StateBytes - sizeof(long)]]);
     }
 

@@ -14,6 +14,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     private readonly ConcurrentDictionary<string, FileSum> _machines = new(StringComparer.Ordinal);
     private Func<string, bool> _isInMemory = static _ => false;
     private Action<FileSum> _prepare = static _ => { };
+    private Action<RaftServerOptions> _configure = static _ => { };
     private LocalCluster _cluster = null!;
 
     private FileSum Machine => _machines["s1"];
@@ -248,6 +249,22 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await Quick.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
     }
 
+    // Goal: a backup waits for a state that takes longer to copy than any other request may take.
+    [Fact]
+    public async Task A_backup_waits_for_a_slow_copy()
+    {
+        using ManualResetEventSlim mayCopy = new();
+        _prepare = machine => machine.Capturing = () => mayCopy.Wait(Quick.SafetyNet);
+        _configure = static options =>
+            (options.RequestTimeout, options.RpcHoldTimeout) = (Duration.Seconds(1), Duration.Seconds(1));
+        LocalServer server = await StartAsync(Engines.Builtin);
+        await UntilAsync(() => server.Status.Applied > LogIndex.Zero);
+        Task<ServerReply> saving = AskAsync(server, new SaveSnapshotRequest(Stale: true));
+        Assert.IsType<ErrorReply>(await AskAsync(server, new QueryRequest(new byte[1], Stale: true)));
+        mayCopy.Set();
+        Assert.IsType<SavedPartReply>(await saving);
+    }
+
     // Goal: a state machine that cannot persist stops its server, and loses nothing.
     [Fact]
     public async Task A_failure_to_persist_stops_the_server()
@@ -322,12 +339,13 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _cluster = await Quick.StartAsync(servers, _folder.Path, new LoopbackHub(), MachineOf, Configure, engine);
         return await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
 
-        static void Configure(RaftServerOptions options)
+        void Configure(RaftServerOptions options)
         {
             options.SnapshotEntries = 10;
             options.TrailingEntries = 2;
             options.SegmentBytes = options.Engine is null ? 4_096 : options.SegmentBytes;
             options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+            _configure(options);
         }
     }
 

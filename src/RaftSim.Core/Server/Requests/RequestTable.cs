@@ -129,7 +129,14 @@ internal sealed class RequestTable(
     /// Whether a request may outlast its deadline. A state machine may need long to check a large state that is to be
     /// restored. The result comes, unless the restore ends or the leader is lost.
     /// </summary>
-    public bool HasNoTimeLimit(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
+    public bool HasNoTimeLimit(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
+
+    // A state on disk may have to be copied before its first part can be read.
+    private bool IsReadingStateOnDisk(PendingRequest pending) =>
+        pending is { Request: SaveSnapshotRequest, Stage: PendingStage.Querying }
+        && self.HasStateOnDisk && !applier.Gate.IsHolding;
+
+    private bool IsEndingRestore(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
         && (pending.IsCommitted || (restore.Step.Verb is RestoreVerb.Verify or RestoreVerb.Commit
             && applier.Restores.IsOpen(restore.Step.Restore) && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));

@@ -6,9 +6,13 @@ namespace RaftSim.Server;
 /// Decides about the skip for which this server waits. The leader proposes it when every server of the configuration waits for
 /// it, so that none has applied the command, and all know the new entry. If one has applied it, this server stops.
 /// </summary>
+/// <remarks>
+/// A leader with a state on disk can take no snapshot while it waits. So a server that needs one to get as far as the command
+/// need not wait for the skip: it cannot have applied the command, and its snapshot will list the skip.
+/// </remarks>
 internal sealed class SkipAgreement(
     ThisServer self, Reporter events, Identities identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
-    Announcer announcer, Proposer proposer)
+    Announcer announcer, Proposer proposer, Func<ServerId, LogIndex, MonoTime, bool> isWaitingForSnapshot)
 {
     private (Term Term, Skip Skip) _proposed;
     private Skip? _asked;
@@ -45,7 +49,7 @@ internal sealed class SkipAgreement(
         }
 
         List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
-        List<ConfiguredServer> missing = others.FindAll(server => members.Find(server)?.Announcement?.AwaitedSkip != skip);
+        List<ConfiguredServer> missing = others.FindAll(server => !Agrees(server, skip, now));
         if (skip != _asked || now >= NextDeadline)
         {
             if (skip == _asked && missing.Count > 0)
@@ -59,6 +63,10 @@ internal sealed class SkipAgreement(
 
         return missing.Count == 0 && TryPropose(skip, now);
     }
+
+    private bool Agrees(in ConfiguredServer server, Skip skip, MonoTime now) => members.Find(server)?.Announcement is { } heard
+        && (heard.AwaitedSkip == skip
+            || (heard.CommandLevel >= ClusterCommand.ClockLevel && isWaitingForSnapshot(server.Id, skip.Index, now)));
 
     private void Report(Skip skip, string missing) => events.RefuseOnce(EventAction.Contact, ReasonCode.NotKnown,
         $"{skip.What} is skipped only when all servers agree: start {missing} with {skip} in {self.Options.SkipSetting}, "

@@ -16,7 +16,7 @@ namespace RaftSim.Server;
 /// and lets the consensus drop its log. A whole snapshot is taken when another server asks for one.
 /// </summary>
 internal sealed class LogRelease(
-    ThisServer self, Applier applier, Checkpoints checkpoints, SnapshotTaker taker, SnapshotSender sender,
+    ThisServer self, Reporter events, Applier applier, Checkpoints checkpoints, SnapshotTaker taker, SnapshotSender sender,
     SnapshotSchedule schedule, SnapshotStore store)
 {
     // The stub to write once all followers have reached it. It does not move on, so that they can.
@@ -40,6 +40,12 @@ internal sealed class LogRelease(
     public void BeginIfDue(MonoTime now)
     {
         _startedAt ??= self.Raft.SnapshotEnd.Index;
+        if (sender.IsWholeWanted && applier.Restores.Current is { } restore)
+        {
+            events.RefuseOnce(EventAction.TakeSnapshot, ReasonCode.None, "a server needs a snapshot, but gets none until "
+                + $"restore {restore.Name} ends: if the majority needs that server, restart {self.Options.Name}", self.Id);
+        }
+
         if (!taker.IsFree(now))
         {
             return;
@@ -109,9 +115,11 @@ internal sealed class LogRelease(
     {
         long bytes = applier.BytesCommitted - _storedAt;
         ulong entries = applier.Submitted - StoredEnd;
+
+        // By default only bytes count, because many small entries cost far less than a copy of the state.
         bool isLong = bytes / SnapshotSchedule.PostponedTimesMax >= self.Options.SnapshotBytes
-            || entries / SnapshotSchedule.PostponedTimesMax >= self.Options.SnapshotEntries;
-        return isLong && (bytes / 2 >= _wholeBytes || (self.HasOtherEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax));
+            || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.PostponedTimesMax >= self.Options.SnapshotEntries);
+        return (isLong && bytes / 2 >= _wholeBytes) || (self.HasOtherEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax);
     }
 
     private bool IsAnyBehind(LogIndex index, MonoTime now)

@@ -15,6 +15,9 @@ internal sealed class SnapshotSender(
     private readonly SortedDictionary<ulong, (Envelope Asker, SnapshotChunk Answer)> _serving = [];
     private SnapshotId _whole;
 
+    // The servers that wait for a snapshot to be taken: the entry that each lacks, and until when that is assumed.
+    private readonly SortedDictionary<ServerId, (LogIndex Lacks, MonoTime Until)> _waiting = [];
+
     /// <summary>Whether the stored snapshot may be sent. With a state on disk, it is usually a stub.</summary>
     public bool HasWhole => !self.HasStateOnDisk || store.Current?.Id == _whole;
 
@@ -24,6 +27,11 @@ internal sealed class SnapshotSender(
     /// <summary>Notes that a whole snapshot has just been stored.</summary>
     public void NoteWhole() => (_whole, IsWholeWanted) = (store.Current!.Value.Id, false);
 
+    /// <summary>Whether a server waits for a snapshot that has yet to be taken, because its log ends before an index.</summary>
+    public bool IsWaitingBefore(ServerId server, LogIndex index, MonoTime now) =>
+        !HasWhole && _waiting.TryGetValue(server, out (LogIndex Lacks, MonoTime Until) known)
+        && known.Lacks < index && now < known.Until;
+
     /// <summary>Stops sending the whole snapshot of a state on disk.</summary>
     public void Withdraw() => _whole = default;
 
@@ -31,7 +39,12 @@ internal sealed class SnapshotSender(
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
         // A late copy of a request must not cause another snapshot.
-        IsWholeWanted |= !HasWhole && request.Id.IsNone && !HasReached(envelope.From, request.Last.Index);
+        if (!HasWhole && request.Id.IsNone && !HasReached(envelope.From, request.Last.Index))
+        {
+            IsWholeWanted = true;
+            _waiting[envelope.From] = (request.Last.Index, now + schedule.Patience);
+        }
+
         if (!HasWhole
             || store.Current is not { } current
             || current.Last != request.Last

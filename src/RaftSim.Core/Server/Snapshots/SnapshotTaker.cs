@@ -74,7 +74,18 @@ internal sealed class SnapshotTaker(
     }
 
     /// <summary>Continues with the next chunk, because the store has written the last one.</summary>
-    public void HandleWritten() => ReadOn(_taking!);
+    public void HandleWritten(MonoTime now)
+    {
+        // A state machine on disk stops its server when it finds no space, so a snapshot must not take the last of it.
+        if (self.HasStateOnDisk && self.FreeBytes() < RestoreSpace.ReserveFor(_taking!.Length))
+        {
+            HandleFullDisk(now);
+        }
+        else
+        {
+            ReadOn(_taking!);
+        }
+    }
 
     /// <summary>Ends the snapshot, which is durable now.</summary>
     public void Finish(MonoTime now)

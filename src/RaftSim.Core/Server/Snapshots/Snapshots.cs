@@ -35,7 +35,7 @@ internal sealed class Snapshots
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
         Copies = new StateCopies(self, identities, callers, applier, apply, _checkpoints);
-        _release = new LogRelease(self, applier, _checkpoints, _taker, Sender, schedule, _store);
+        _release = new LogRelease(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
     }
 
     public SnapshotFetcher Fetcher { get; }
@@ -125,7 +125,7 @@ internal sealed class Snapshots
                 _installer.Recover(_log.Recovered.LogStart.Index);
                 break;
             case SnapshotStoreEventKind.Written when _taker.IsTaking:
-                _taker.HandleWritten();
+                _taker.HandleWritten(now);
                 break;
             case SnapshotStoreEventKind.Written:
                 Fetcher.HandleWritten(now);
