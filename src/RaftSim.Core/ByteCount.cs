@@ -10,12 +10,15 @@ internal static class ByteCount
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
         int unit = 0;
-        double size = bytes;
-        for (; size >= 1024 && unit < units.Length - 1; unit++)
+        while (unit < units.Length - 1 && bytes >= 1L << (10 * (unit + 1)))
         {
-            size /= 1024;
+            unit++;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{size:0.#} {units[unit]}");
+        long size = 1L << (10 * unit);
+        long tenths = long.CreateSaturating((((Int128)bytes * 10) + (size / 2)) / size);
+        return tenths % 10 == 0
+            ? string.Create(CultureInfo.InvariantCulture, $"{tenths / 10} {units[unit]}")
+            : string.Create(CultureInfo.InvariantCulture, $"{tenths / 10}.{tenths % 10} {units[unit]}");
     }
 }

@@ -1,5 +1,6 @@
 // A server whose state is a number of MiB. Its snapshot has that size, and is generated and checked as it streams.
 using System.Buffers;
+using RaftSim;
 using RaftSim.DotNext;
 using RaftSim.Http;
 using RaftSim.Runtime;
@@ -23,8 +24,7 @@ app.Run();
 internal sealed class Noise : IStateMachine
 {
     // Its length is a prime, so parts in a wrong order do not match.
-    private static readonly byte[] _pattern =
-        new Random(1).GetItems<byte>([.. Enumerable.Range(0, 256).Select(i => (byte)i)], 999_983);
+    private static readonly byte[] _pattern = [.. Enumerable.Range(0, 999_983).Select(i => (byte)Prng.Hash(1, (ulong)i))];
 
     private long _mebibytes;
 

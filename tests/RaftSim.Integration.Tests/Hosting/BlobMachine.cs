@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using RaftSim.Server;
 
@@ -13,7 +14,12 @@ internal sealed class BlobMachine(byte[] state) : SimpleStateMachine
     public static byte[] Noise(int length)
     {
         byte[] bytes = new byte[length];
-        new Random(length).NextBytes(bytes);
+        Span<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes.AsSpan());
+        for (int i = 0; i < words.Length; i++)
+        {
+            words[i] = Prng.Hash((ulong)length, (ulong)i);
+        }
+
         return bytes;
     }
 

@@ -154,7 +154,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         byte[] start = Archives.Gzip(TarFiles.HeaderOf("state.bin", 1L << 50, DateTimeOffset.UnixEpoch));
         await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "a.snap"), [.. start, .. new byte[7 * Part]]);
         Assert.Matches(
-            @"failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB\)$",
+            @"failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB",
             await InProcess.FailAsync(
                 _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
     }
