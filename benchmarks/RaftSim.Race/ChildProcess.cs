@@ -24,6 +24,8 @@ internal sealed class ChildProcess : IDisposable
         _process.BeginErrorReadLine();
     }
 
+    public int Id => _process.Id;
+
     /// <summary>Sends a line and returns the line that answers it.</summary>
     public async Task<string> AskAsync(string line)
     {

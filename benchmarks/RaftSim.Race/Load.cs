@@ -14,12 +14,16 @@ internal sealed record Load(double PerSecond, double Median, double Slow)
 
     public static async Task<Load> MeasureAsync(int callers, TimeSpan duration, Func<Task> call)
     {
-        await RunAsync(callers, _warmUp, call);
-        (double seconds, List<long> times) = await RunAsync(callers, duration, call);
-        times.Sort();
-        return new(times.Count / seconds, At(0.5), At(0.99));
+        await RunAsync(callers, elapsed => elapsed >= _warmUp, call);
+        return await RunAsync(callers, elapsed => elapsed >= duration, call);
+    }
 
-        double At(double share) => Stopwatch.GetElapsedTime(0, times[(int)(share * (times.Count - 1))]).TotalMilliseconds;
+    /// <summary>Measures for as long as other work takes, without a warm-up.</summary>
+    public static async Task<Load> MeasureAsync(int callers, Task work, Func<Task> call)
+    {
+        Load load = await RunAsync(callers, _ => work.IsCompleted, call);
+        await work;
+        return load;
     }
 
     public static Load Parse(string line)
@@ -30,23 +34,29 @@ internal sealed record Load(double PerSecond, double Median, double Slow)
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{PerSecond} {Median} {Slow}");
 
-    private static async Task<(double Seconds, List<long> Times)> RunAsync(int callers, TimeSpan duration, Func<Task> call)
+    private static async Task<Load> RunAsync(int callers, Func<TimeSpan, bool> isOver, Func<Task> call)
     {
         long startedAt = Stopwatch.GetTimestamp();
         List<long>[] times = await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
         {
             List<long> own = [];
             long before = Stopwatch.GetTimestamp();
-            while (Stopwatch.GetElapsedTime(startedAt) < duration)
+            do
             {
                 await call();
                 long now = Stopwatch.GetTimestamp();
                 own.Add(now - before);
                 before = now;
             }
+            while (!isOver(Stopwatch.GetElapsedTime(startedAt)));
 
             return own;
         })));
-        return (Stopwatch.GetElapsedTime(startedAt).TotalSeconds, [.. times.SelectMany(static own => own)]);
+        double seconds = Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
+        long[] all = [.. times.SelectMany(static own => own)];
+        Array.Sort(all);
+        return new(all.Length / seconds, At(0.5), At(0.99));
+
+        double At(double share) => Stopwatch.GetElapsedTime(0, all[(int)(share * (all.Length - 1))]).TotalMilliseconds;
     }
 }

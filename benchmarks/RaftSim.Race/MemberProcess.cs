@@ -16,16 +16,8 @@ internal static class MemberProcess
     public static async Task RunAsync(string name, string peers, string listen, string folder, string? certificates)
     {
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
-        RaftServerOptions options = new() { Name = name, DataFolder = folder, Certificates = tls };
-        foreach (string[] peer in peers.Split(',').Select(static peer => peer.Split('=')))
-        {
-            options.Peers.Add(new ListedPeer(peer[0], new ServerAddress(peer[1])));
-            if (peer[0] == name)
-            {
-                options.Bind = IPEndPoint.Parse(peer[1]);
-            }
-        }
-
+        RaftServerOptions options = OptionsOf(name, peers, folder);
+        options.Certificates = tls;
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
             server, listen, builder => builder.Services.Configure<OperatorApiOptions>(api => Secure(api, tls)));
@@ -46,6 +38,22 @@ internal static class MemberProcess
                 _ => "no",
             });
         }
+    }
+
+    /// <summary>Returns the default settings for one of <paramref name="peers"/>: NAME=ADDRESS, separated by commas.</summary>
+    public static RaftServerOptions OptionsOf(string name, string peers, string folder)
+    {
+        RaftServerOptions options = new() { Name = name, DataFolder = folder };
+        foreach (string[] peer in peers.Split(',').Select(static peer => peer.Split('=')))
+        {
+            options.Peers.Add(new ListedPeer(peer[0], new ServerAddress(peer[1])));
+            if (peer[0] == name)
+            {
+                options.Bind = IPEndPoint.Parse(peer[1]);
+            }
+        }
+
+        return options;
     }
 
     // Starts a web server when it is first needed.

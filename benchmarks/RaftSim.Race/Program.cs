@@ -15,7 +15,14 @@ internal static class Program
             return 0;
         }
 
+        if (arguments is ["large-member", string member, string all, string data, string engine])
+        {
+            await LargeMember.RunAsync(member, all, data, engine);
+            return 0;
+        }
+
         RootCommand command = RaceCommand();
+        command.Add(LargeCommand.Create());
         command.Add(GrowthCommand());
         Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
         api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));

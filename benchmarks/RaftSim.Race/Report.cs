@@ -68,6 +68,17 @@ internal sealed class Report(TextWriter output)
         Write($"");
     }
 
+    /// <summary>Prints a column for each size of a state. All columns have the same measures.</summary>
+    public void PrintSizes(string engine, int[] megabytes, IReadOnlyList<IReadOnlyList<(string Measure, string Result)>> columns)
+    {
+        Write($"| `{engine}` | {string.Join(" | ", megabytes.Select(static size => $"{size:N0} MB"))} |");
+        Write($"|---|{string.Concat(Enumerable.Repeat("---|", megabytes.Length))}");
+        for (int row = 0; row < columns[0].Count; row++)
+        {
+            Write($"| {columns[0][row].Measure} | {string.Join(" | ", columns.Select(column => column[row].Result))} |");
+        }
+    }
+
     private void Print(int callers, string name, IReadOnlyList<Load> loads, IReadOnlyList<Load> rival)
     {
         double[] rates = [.. loads.Select(static load => load.PerSecond).Order()];
@@ -81,7 +92,7 @@ internal sealed class Report(TextWriter output)
         double Ratio(Func<Load, double> of) => Median(loads.Zip(rival, (one, other) => of(one) / of(other)));
     }
 
-    private static double Median(IEnumerable<double> values)
+    public static double Median(IEnumerable<double> values)
     {
         double[] sorted = [.. values.Order()];
         int half = sorted.Length / 2;

@@ -1,0 +1,110 @@
+using System.Globalization;
+using RaftSim.DotNext;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Race;
+
+/// <summary>
+/// A process with one server whose state is in SQLite. It carries out orders from its standard input, and ends with it or with
+/// its server.
+/// </summary>
+internal sealed class LargeMember(ServerHost server)
+{
+    /// <summary>The limit of the process's heap.</summary>
+    public const long HeapBytes = 256 << 20;
+
+    /// <summary>The number of callers whose writes are timed.</summary>
+    public const int Callers = 4;
+
+    private static readonly byte[] _write = KeyValueStore.Put(Contest.Key, Contest.Value);
+    private static readonly TimeSpan _usualDuration = TimeSpan.FromSeconds(3);
+
+    private readonly RaftClient _client = new(server);
+
+    public static async Task RunAsync(string name, string peers, string folder, string engine)
+    {
+        if (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes > HeapBytes)
+        {
+            throw new InvalidOperationException("the heap is not limited");
+        }
+
+        RaftServerOptions options = MemberProcess.OptionsOf(name, peers, folder);
+        options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
+        using SqliteStore store = new();
+        await using StreamWriter log = new(folder + ".log", append: true) { AutoFlush = true };
+        await using ServerHost server = new(options, store);
+        using IDisposable events = server.Subscribe(happened => log.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $"{TimeProvider.System.GetUtcNow():HH:mm:ss.fff} {name}: {happened.Text}")));
+        await server.StartAsync();
+        await await Task.WhenAny(Task.Run(new LargeMember(server).ServeAsync), server.Completion);
+    }
+
+    /// <summary>Repeats a request until the cluster has carried it out.</summary>
+    public static async Task RepeatAsync(Func<Task> request)
+    {
+        while (true)
+        {
+            try
+            {
+                await request();
+                return;
+            }
+            catch (RaftRequestException)
+            {
+                await Task.Delay(10);
+            }
+        }
+    }
+
+    private async Task ServeAsync()
+    {
+        while (await Console.In.ReadLineAsync() is { } order)
+        {
+            Console.WriteLine(order.Split('\t') switch
+            {
+                ["leads"] => server.Status.Role == RaftRole.Leader ? "yes" : "no",
+                ["join"] => await DoneAsync(Waiting.UntilAsync(
+                    () => Task.FromResult(server.Status.Cluster != default), "the server is not admitted")),
+                ["catch up"] => await DoneAsync(CatchUpAsync()),
+                ["write", string count, string isChanged] => await DoneAsync(RowsOf(count, isChanged).WriteAsync(_client)),
+                ["check", string count, string isChanged] => await DoneAsync(RowsOf(count, isChanged).CheckAsync(_client)),
+                ["save", string file] => await DoneAsync(SaveAsync(file)),
+                ["restore", string file] => await DoneAsync(RestoreAsync(file)),
+                ["load"] => (await Load.MeasureAsync(Callers, _usualDuration, WriteAsync)).ToString(),
+                ["load and save", string file] =>
+                    (await Load.MeasureAsync(Callers, Task.Run(() => SaveAsync(file)), WriteAsync)).ToString(),
+                _ => throw new InvalidOperationException($"unknown order: {order}"),
+            });
+        }
+    }
+
+    private static Rows RowsOf(string count, string isChanged) =>
+        new(int.Parse(count, CultureInfo.InvariantCulture), bool.Parse(isChanged));
+
+    private static async Task<string> DoneAsync(Task work)
+    {
+        await work;
+        return "done";
+    }
+
+    private Task WriteAsync() => RepeatAsync(() => _client.ApplyAsync(_write));
+
+    // Ends when a new write has been committed through this server, and applied by it.
+    private Task CatchUpAsync() =>
+        RepeatAsync(async () => await _client.WaitForIndexAsync((await _client.ApplyWithIndexAsync(_write)).Index));
+
+    private async Task SaveAsync(string file)
+    {
+        await using FileStream archive = File.Create(file);
+        await _client.SaveAsync(archive);
+        archive.Flush(flushToDisk: true);
+    }
+
+    private async Task RestoreAsync(string file)
+    {
+        await using FileStream archive = File.OpenRead(file);
+        await _client.RestoreAsync(archive);
+    }
+}
