@@ -12,13 +12,12 @@ public sealed class FileDisk : IDisk, IDisposable
     private const int DiskFullOnWindows = unchecked((int)0x80070070);
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
 
-    private static readonly byte[] Zeros = new byte[256 << 10];
-
     private readonly string _folder;
     private readonly Action<DiskCompletion> _completed;
     private readonly SafeFileHandle _lock;
     private readonly Dictionary<string, SafeFileHandle> _open = new(StringComparer.Ordinal);
     private readonly WorkQueue<DiskOp> _queue = new();
+    private readonly Preallocator _preallocator = new();
     private readonly Thread _thread;
     private ServerMetrics? _metrics;
     private string? _lost;
@@ -221,12 +220,13 @@ public sealed class FileDisk : IDisk, IDisposable
                 break;
             case DiskOpKind.Write:
                 RandomAccess.Write(Open(op.File), op.Data.Span, op.Offset);
+                _preallocator.Wrote(op.File, op.Data.Length);
                 break;
             case DiskOpKind.Sync or DiskOpKind.SyncDirectory:
                 Sync(op);
                 break;
             case DiskOpKind.Preallocate:
-                Preallocate(Open(op.File), op.Length);
+                _preallocator.Extend(op.File, Open(op.File), op.Length);
                 break;
             case DiskOpKind.Truncate:
                 RandomAccess.SetLength(Open(op.File), op.Length);
@@ -280,17 +280,6 @@ public sealed class FileDisk : IDisk, IDisposable
         if (_open.Remove(file.Name, out SafeFileHandle? handle))
         {
             handle.Dispose();
-        }
-    }
-
-    // Writes real zeros, because with space that is only reserved every later sync would write metadata, too.
-    private static void Preallocate(SafeFileHandle file, long length)
-    {
-        for (long at = RandomAccess.GetLength(file); at < length;)
-        {
-            int count = (int)Math.Min(Zeros.Length, length - at);
-            RandomAccess.Write(file, Zeros.AsSpan(0, count), at);
-            at += count;
         }
     }
 

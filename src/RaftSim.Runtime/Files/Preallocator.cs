@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using RaftSim.Storage;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Extends files with zeros, in the way that makes the later writes cheapest. Real zeros double the bytes that the disk has to
+/// write. With space that is only reserved, every sync has to write metadata, too. So small writes get the first, and large ones
+/// the second.
+/// </summary>
+internal sealed partial class Preallocator
+{
+    /// <summary>The mean size of writes from which space is only reserved.</summary>
+    public const int LargeWriteBytes = 32 << 10;
+
+    private static readonly byte[] Zeros = new byte[256 << 10];
+
+    // The file that was extended last, and the writes to it since then.
+    private FileId _file;
+    private long _writes;
+    private long _bytes;
+
+    /// <summary>Reserves space up to a length, if the file system can. Tests replace this.</summary>
+    public Action<SafeFileHandle, long> Reserve { private get; init; } = ReserveOnLinux;
+
+    /// <summary>Counts a write.</summary>
+    public void Wrote(FileId file, int bytes)
+    {
+        if (file == _file)
+        {
+            _writes++;
+            _bytes += bytes;
+        }
+    }
+
+    /// <summary>Extends a file to <paramref name="length"/> bytes, unless it is that long already.</summary>
+    public void Extend(FileId file, SafeFileHandle handle, long length)
+    {
+        // Without a write in between, the space has not been enough for a single one.
+        if (file == _file && _bytes >= _writes * LargeWriteBytes)
+        {
+            Reserve(handle, length);
+        }
+
+        (_file, _writes, _bytes) = (file, 0, 0);
+        for (long at = RandomAccess.GetLength(handle); at < length;)
+        {
+            int count = (int)Math.Min(Zeros.Length, length - at);
+            RandomAccess.Write(handle, Zeros.AsSpan(0, count), at);
+            at += count;
+        }
+    }
+
+    // After a failure the rest is filled with real zeros, and that reports a full disk.
+    private static void ReserveOnLinux(SafeFileHandle file, long length)
+    {
+        long start = RandomAccess.GetLength(file);
+        if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && start < length)
+        {
+            _ = Allocate(file, 0, start, length - start);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "fallocate")]
+    private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+}
