@@ -195,8 +195,13 @@ internal sealed class DotNextNode : IAsyncDisposable
     });
 
     /// <summary>Adds a server as a member once its log is up to date. Returns whether it did.</summary>
-    public Task<bool> AddAsync(string name) =>
-        Attempt(() => _cluster!.AddMemberAsync(MemberList.EndPointOf(name), _stopping.Token));
+    public Task<bool> AddAsync(string name)
+    {
+        // A former member may have had this name. What it has confirmed says nothing about the new one's log.
+        EndPoint member = MemberList.EndPointOf(name);
+        _contacts.TryRemove(member, out _);
+        return Attempt(() => _cluster!.AddMemberAsync(member, _stopping.Token));
+    }
 
     /// <summary>Removes a member. Returns whether it did.</summary>
     public Task<bool> RemoveAsync(string name) =>

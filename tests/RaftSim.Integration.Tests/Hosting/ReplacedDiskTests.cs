@@ -1,0 +1,40 @@
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests a follower with a state on disk that returns with an empty folder.</summary>
+public sealed class ReplacedDiskTests
+{
+    private const int Commands = 30;
+
+    // Goal: what a leader knows about the log of a former server at the same address does not keep it from taking a snapshot.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_follower_with_an_empty_folder_gets_the_state(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster =
+            await Quick.StartAsync(3, folder.Path, new LoopbackHub(), static _ => new FileSum(), Configure, engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer follower = cluster.Servers.First(server => server != leader);
+        LogIndex last = LogIndex.Zero;
+        for (int i = 0; i < Commands; i++)
+        {
+            last = Assert.IsType<CommandReply>(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)).Index;
+        }
+
+        await UntilAsync(() => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
+        await follower.KillAsync();
+        Directory.Delete(Path.Combine(folder.Path, follower.Name), recursive: true);
+        await follower.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        await UntilAsync(() => follower.Status.Applied >= last);
+        Assert.Equal(Commands, SumMachine.SumOf(await follower.RequestAsync(new QueryRequest(new byte[1], Stale: true))));
+
+        Task UntilAsync(Func<bool> holds) => Quick.UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
+
+        static void Configure(RaftServerOptions options) => (options.SnapshotEntries, options.TrailingEntries) = (10, 2);
+    }
+}
