@@ -6,7 +6,8 @@ namespace RaftSim.Raft;
 //    including one that is being read, and each entry that is read must have the term that this log has there.
 // 3. Elections and the commit rule. They need only terms and configurations, which always stay in memory.
 // 4. Linearizability, because committed entries are handed out later than reads are confirmed. A read waits for its index, and a
-//    new leader acts only once it has been handed an entry of its term (Reads, Leadership).
+//    new leader acts only once it has been handed an entry of its term (Reads, Leadership). Autopilot pauses while newer
+//    settings are committed but not handed out.
 // 5. Liveness, if an entry is larger than its share of the budget. Every share takes at least one entry.
 public sealed partial class RaftNode
 {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using RaftSim.Autopilot;
 using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -123,6 +124,29 @@ public sealed class PagedLogTests
         Write(world, world.AwaitLeader());
 
         Assert.Equal(starts, Enumerable.Range(0, 3).Select(server => world.At(server).Incarnation));
+    }
+
+    // Goal: behind a slow state machine, autopilot does not go on with replaced settings, and a removal is still answered.
+    [Fact]
+    public void A_leader_that_is_behind_obeys_the_operator()
+    {
+        SimWorld world = WorldOf(new SimOptions { ApplyMean = Duration.Seconds(5) });
+        int leader = world.AwaitLeader();
+        world.RunFor(_patience);
+        for (int i = 0; i < 20; i++)
+        {
+            world.Propose(leader, new byte[MemoryBytes]);
+        }
+
+        AutopilotConfig strict = world.Node(leader).State.Autopilot! with { LastContactThreshold = new Duration(1) };
+        world.Request(leader, new SetAutopilotConfigRequest(strict, null));
+        world.RunFor(Duration.Seconds(5));
+        SimRequest removal = world.Request(leader, new RemoveServerRequest(world.Node((leader + 1) % 3).Id.Value, null));
+        world.RunFor(Duration.Seconds(1));
+
+        Assert.NotEqual(strict, world.Node(leader).State.Autopilot);
+        Assert.IsType<DoneReply>(removal.Reply);
+        Assert.True(world.RunUntil(() => world.Node(leader).State.Autopilot == strict, _patience * 10));
     }
 
     // Goal: all rules hold with the smallest bound under all faults, including restores and damaged disks.

@@ -14,7 +14,9 @@ internal sealed class Leadership
     private readonly AutopilotRunner _runner;
     private readonly LeaderClock _clock;
     private readonly Ticks _ticks;
+    private readonly Applier _applier;
     private bool _isReady;
+    private bool _awaitsSettings;
     private bool _isInitializing;
 
     public Leadership(
@@ -24,6 +26,7 @@ internal sealed class Leadership
         _self = self;
         _identities = identities;
         _members = members;
+        _applier = applier;
         _state = applier.State;
         Autopilot = new LeaderAutopilot(self, identities, members, reports, _state);
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
@@ -53,8 +56,8 @@ internal sealed class Leadership
     /// <summary>The term that this server led at the last call of <see cref="TryChangeTerm"/>, if any.</summary>
     public Term? Term { get; private set; }
 
-    public MonoTime NextDeadline =>
-        MonoTime.Min(_runner.NextDeadline, MonoTime.Min(RestoreSteps.NextDeadline, _ticks.NextDeadline));
+    public MonoTime NextDeadline => MonoTime.Min(
+        _awaitsSettings ? MonoTime.Never : _runner.NextDeadline, MonoTime.Min(RestoreSteps.NextDeadline, _ticks.NextDeadline));
 
     /// <summary>Returns whether this server has begun or ceased to lead, or leads another term, and follows that.</summary>
     public bool TryChangeTerm(MonoTime now)
@@ -113,7 +116,11 @@ internal sealed class Leadership
         acted |= RestoreSteps.AbandonIfIdle(now);
         acted |= _isReady && _ticks.ProposeIfDue(now);
         acted |= _isReady && CorrectAddresses(now);
-        return _runner.Run(now) || acted;
+        Removals.AnswerIfCommitted();
+
+        // Autopilot must not act on settings that an operator has already replaced.
+        _awaitsSettings = Proposer.HasSettingsAfter(_applier.Submitted);
+        return (!_awaitsSettings && _runner.Run(now)) || acted;
     }
 
     /// <summary>Handles the announcement of a server that is not in the configuration, or not at its address.</summary>

@@ -18,6 +18,9 @@ internal sealed class Proposer(
     // Commands that wait, in order of arrival, until the disk has taken earlier ones.
     private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
 
+    // The proposed entries that may change autopilot's settings, until they are handed out.
+    private readonly Queue<LogPosition> _settingsAt = new();
+
     /// <summary>The answer to a command for which there is no room.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
 
@@ -57,6 +60,17 @@ internal sealed class Proposer(
         return acted;
     }
 
+    /// <summary>Whether newer settings of autopilot are committed after the last entry that was handed out.</summary>
+    public bool HasSettingsAfter(LogIndex submitted)
+    {
+        while (_settingsAt.TryPeek(out LogPosition at) && (at.Index <= submitted || at.Term != self.Raft.Term))
+        {
+            _settingsAt.Dequeue();
+        }
+
+        return _settingsAt.TryPeek(out LogPosition next) && next.Index <= self.Raft.Commit;
+    }
+
     /// <summary>Leaves the commands that were held back to the next leader, because the term has ended.</summary>
     public void Stop()
     {
@@ -87,6 +101,11 @@ internal sealed class Proposer(
         {
             case ProposeResult.Accepted:
                 callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                if (command is SetAutopilotCommand or RestoreCommand { Step.Verb: RestoreVerb.Commit })
+                {
+                    _settingsAt.Enqueue(new LogPosition(outcome.First, outcome.Term));
+                }
+
                 break;
             case ProposeResult.Busy:
                 callers.Complete(pending, Busy);

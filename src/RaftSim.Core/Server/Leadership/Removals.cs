@@ -23,6 +23,19 @@ namespace RaftSim.Server;
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
 internal sealed class Removals(ThisServer self, MemberDirectory members, Callers callers, ConfigurationChanges changes)
 {
+    // The latest request whose removal was proposed.
+    private PendingRequest? _proposed;
+
+    /// <summary>Answers a committed removal whose entry is not handed out yet, because the state machine is behind.</summary>
+    public void AnswerIfCommitted()
+    {
+        if (_proposed is { Stage: PendingStage.Proposed } pending && pending.Term == self.Raft.Term
+            && pending.Index <= self.Raft.Commit)
+        {
+            callers.Complete(pending, new DoneReply());
+        }
+    }
+
     /// <summary>Carries out a request to remove a server, lets it wait, or refuses it.</summary>
     public void Remove(PendingRequest pending, RemoveServerRequest request, MonoTime now)
     {
@@ -139,6 +152,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         {
             case ProposeResult.Accepted:
                 callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                _proposed = pending;
                 break;
             case ProposeResult.ChangePending or ProposeResult.NoCommitThisTerm or ProposeResult.NotLeader
                 or ProposeResult.TransferInProgress:
