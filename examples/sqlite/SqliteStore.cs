@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Text;
 using Microsoft.Data.Sqlite;
-using RaftSim;
 using RaftSim.Server;
 
 /// <summary>Keeps values in SQLite. A command is a byte with the key's length, the key and the value.</summary>
@@ -10,6 +8,8 @@ public sealed class SqliteStore : IDiskStateMachine
     private SqliteConnection _db = new();       // always in a transaction, which only Persist commits
     private string _folder = "";
     private long _lastFile;                     // files are numbered, and the highest *.db is the state
+    private SqliteConnection Db => SQLitePCL.raw.sqlite3_get_autocommit(_db.Handle) == 0
+        ? _db : throw new IOException("SQLite has rolled back after an error, so the server must restart");
 
     public byte[]? Open(string folder)
     {
@@ -26,16 +26,16 @@ public sealed class SqliteStore : IDiskStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         ReadOnlySpan<byte> command = entry.Payload.Span;
-        object? writes = Run(_db, "INSERT INTO items VALUES ($1, 1, $2) ON CONFLICT DO UPDATE SET writes = writes + 1, "
+        object? writes = Run(Db, "INSERT INTO items VALUES ($1, 1, $2) ON CONFLICT DO UPDATE SET writes = writes + 1, "
             + "value = $2 RETURNING writes", command.Slice(1, command[0]).ToArray(), command[(1 + command[0])..].ToArray());
-        Encoding.UTF8.GetBytes($"{writes}", result);
+        result.Write(System.Text.Encoding.UTF8.GetBytes($"{writes}"));
     }
 
     public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        result.Write((byte[]?)Run(_db, "SELECT value FROM items WHERE key = $1", query.ToArray()));
+        result.Write((byte[]?)Run(Db, "SELECT value FROM items WHERE key = $1", query.ToArray()));
 
-    public void Persist(LogIndex index, byte[] checkpoint) =>
-        Run(_db, "REPLACE INTO checkpoint VALUES (1, $1); COMMIT; BEGIN", checkpoint);
+    public void Persist(RaftSim.LogIndex index, byte[] checkpoint) =>
+        Run(Db, "REPLACE INTO checkpoint VALUES (1, $1); COMMIT; BEGIN", checkpoint);
 
     // SQLite leaves the file unchanged while a reader is open that began on an empty WAL. So the file itself is the snapshot.
     public ISnapshotSource Capture()

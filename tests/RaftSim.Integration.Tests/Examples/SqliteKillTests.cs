@@ -11,7 +11,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the SQLite example in real processes that are killed.</summary>
-public sealed class SqliteKillTests : IAsyncLifetime
+public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 {
     private const int Servers = 3;
     private const int Callers = 8;
@@ -31,9 +31,9 @@ public sealed class SqliteKillTests : IAsyncLifetime
         {
             await part.DisposeAsync();
         }
-
-        _folder.Dispose();
     }
+
+    public void Dispose() => _folder.Dispose();
 
     // Goal: SIGKILL under load, of all servers at once and of single ones, neither loses nor repeats a command. Every answer
     // counts the writes of its key, so each caller must see 1, 2, 3 and so on, and every server must end with the last value.

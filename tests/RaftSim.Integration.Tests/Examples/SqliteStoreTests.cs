@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
+using Microsoft.Data.Sqlite;
 using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
@@ -87,6 +89,34 @@ public sealed class SqliteStoreTests
         store.Dispose();
         Assert.Single(Directory.GetFiles(folder.Path));
     }
+
+    // Goal: SQLite rolls back by itself after some errors, also in a query. No later checkpoint may then hide the lost commands.
+    [Fact]
+    public void Nothing_is_stored_after_SQLite_has_rolled_back()
+    {
+        using TemporaryFolder folder = new();
+        AppliedEntry put = new() { Payload = SqliteProcess.Put("k"u8, "v"u8) };
+        ArrayBufferWriter<byte> answer = new();
+        using (SqliteStore store = new())
+        {
+            store.Open(folder.Path);
+            store.Apply(put, new ArrayBufferWriter<byte>());
+            using SqliteCommand rollback = new("ROLLBACK", ConnectionOf(store));
+            rollback.ExecuteNonQuery();
+
+            Assert.Throws<IOException>(() => store.Query("k"u8.ToArray(), answer));
+            Assert.Throws<IOException>(() => store.Apply(put, answer));
+            Assert.Throws<IOException>(() => store.Persist(new(1), [1]));
+        }
+
+        using SqliteStore reopened = new();
+        Assert.Null(reopened.Open(folder.Path));
+        reopened.Query("k"u8.ToArray(), answer);
+        Assert.Equal(0, answer.WrittenCount);
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_db")]
+    private static extern ref SqliteConnection ConnectionOf(SqliteStore store);
 
     private static void Restore(SqliteStore store, ISnapshotSource source)
     {
