@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftSim.Simulation.Folders;
 
 /// <summary>A temporary folder with real files. A crash leaves them as a killed process does.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "A watch ends with the batch of calls that it follows.")]
 internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
 {
     private FolderWatch? _watch;

@@ -116,5 +116,16 @@ public sealed class StateOnDiskTests
         })
         .Run(Duration.Seconds(30)).RequireSuccess());
 
+    // Goal: the other features of services keep their promises with a state on disk, under all faults. In seed 11, a
+    // follower needs a snapshot while the leader waits for a skip.
+    [Theory]
+    [InlineData("wakes and watches", 1)]
+    [InlineData("upgrades", 1)]
+    [InlineData("fatal commands", 11)]
+    public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => Assert.All(
+        Enumerable.Range(firstSeed, Repeats.Of(1, 200)),
+        seed => SimWorld.Swarm((ulong)seed, options => DiskServices.Of(feature, options))
+            .RunAndClose(Duration.Seconds(20)).RequireSuccess());
+
     private static Duration Millis(int count) => Duration.Milliseconds(count);
 }
