@@ -265,6 +265,38 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.IsType<SavedPartReply>(await saving);
     }
 
+    // Goal: a save through a follower waits for as long as the leader copies its state.
+    [Fact]
+    public async Task A_follower_waits_for_a_slow_copy()
+    {
+        using ManualResetEventSlim mayCopy = new();
+        TaskCompletionSource copying = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _prepare = machine => machine.Capturing = () =>
+        {
+            copying.TrySetResult();
+            mayCopy.Wait(Quick.SafetyNet);
+        };
+        _configure = static options => (options.RequestTimeout, options.RpcHoldTimeout, options.ElectionTimeout) =
+            (Duration.Seconds(1), Duration.Seconds(1), Duration.Seconds(60));
+        await StartAsync(Engines.Builtin, servers: 2);
+        LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Task<ServerReply> saving;
+        do
+        {
+            // On a busy machine, the time may be up before the leader has confirmed the read.
+            saving = AskAsync(_cluster.Servers.First(server => server != leader), new SaveSnapshotRequest(Stale: false));
+        }
+        while (await Task.WhenAny(copying.Task, saving) == saving);
+
+        for (int timeouts = 0; timeouts < 2; timeouts++)
+        {
+            Assert.IsType<ErrorReply>(await AskAsync(leader, new QueryRequest(new byte[1], Stale: true)));
+        }
+
+        mayCopy.Set();
+        Assert.IsType<SavedPartReply>(await saving);
+    }
+
     // Goal: a state machine that cannot persist stops its server, and loses nothing.
     [Fact]
     public async Task A_failure_to_persist_stops_the_server()

@@ -132,9 +132,11 @@ internal sealed class RequestTable(
     public bool HasNoTimeLimit(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
 
     // A state on disk may have to be copied before its first part can be read.
-    private bool IsReadingStateOnDisk(PendingRequest pending) =>
-        pending is { Request: SaveSnapshotRequest, Stage: PendingStage.Querying }
-        && self.HasStateOnDisk && !applier.Gate.IsHolding;
+    // A follower leaves that to the leader, which it asks again and again.
+    private bool IsReadingStateOnDisk(PendingRequest pending) => pending.Request is SaveSnapshotRequest && self.HasStateOnDisk
+        && (pending.Stage == PendingStage.Querying
+            ? !applier.Gate.IsHolding
+            : !pending.SentTo.IsNone && pending.SentTo == self.Raft.Leader && pending.Term == self.Raft.Term);
 
     private bool IsEndingRestore(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
         && (pending.IsCommitted || (restore.Step.Verb is RestoreVerb.Verify or RestoreVerb.Commit
