@@ -90,7 +90,7 @@ public sealed class SqliteStoreTests
         Assert.Single(Directory.GetFiles(folder.Path));
     }
 
-    // Goal: SQLite rolls back by itself after some errors, also in a query. No later checkpoint may then hide the lost commands.
+    // Goal: SQLite rolls back automatically after some errors, even in a query. No later checkpoint may hide the lost commands.
     [Fact]
     public void Nothing_is_stored_after_SQLite_has_rolled_back()
     {
