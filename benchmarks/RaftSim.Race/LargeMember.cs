@@ -2,7 +2,6 @@ using System.Globalization;
 using RaftSim.DotNext;
 using RaftSim.Raft;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Race;
 

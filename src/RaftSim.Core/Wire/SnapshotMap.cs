@@ -100,7 +100,12 @@ internal static class SnapshotMap
             AutopilotCreateIndex = manifest.CreateIndex.Value,
             AutopilotModifyIndex = manifest.ModifyIndex.Value,
             ClusterTime = manifest.ClusterTime.Nanos,
-            Content = manifest.IsStub ? NoContent : manifest.UsedVersion > 0 ? VersionedContent : Content,
+            Content = manifest switch
+            {
+                { IsStub: true } => NoContent,
+                { UsedVersion: > 0 } => VersionedContent,
+                _ => Content,
+            },
             UsedVersion = (uint)manifest.UsedVersion,
             Skips = Skip.Join(manifest.Skips),
             Records = { manifest.Records.Select(RecordMap.To) },

@@ -89,7 +89,7 @@ public sealed partial class ServerMetrics
     [
         Observe("raftsim.autopilot.healthy", "{state}", "1 if autopilot considers every server healthy, otherwise 0.",
             () => Volatile.Read(ref _leading)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
-        Observe("raftsim.autopilot.diverged", "{server}", "Servers whose state is not that of a majority of the voters.",
+        Observe("raftsim.autopilot.diverged", "{server}", "Servers with a state that differs from that of most voters.",
             () => Volatile.Read(ref _leading)?.Autopilot?.Servers.Count(static server => server.Stats.Divergence.IsFound)),
         Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that can fail without loss of quorum.",
             () => Volatile.Read(ref _leading)?.Autopilot?.FailureTolerance),

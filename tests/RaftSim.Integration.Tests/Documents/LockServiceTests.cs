@@ -102,7 +102,7 @@ public sealed class LockServiceTests
                 ? new(
                     command.GetProperty(nameof(Name)).GetString()!,
                     command.GetProperty(nameof(Seconds)).GetInt32(),
-                    command.TryGetProperty("Fence", out JsonElement shown) ? shown.GetUInt64() : null,
+                    command.TryGetProperty(nameof(Fence), out JsonElement shown) ? shown.GetUInt64() : null,
                     lease.GetProperty(nameof(Fence)).GetUInt64())
                 : null;
         }

@@ -1,4 +1,3 @@
-using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 

@@ -218,7 +218,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         byte[] good = await File.ReadAllBytesAsync(StateFile);
 
         File.Delete(StateFile);
-        await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but there is none: put the state back");
+        await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but it is missing: put the state back");
         await File.WriteAllBytesAsync(StateFile, old);
         await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but it ends at index \d+: ");
         await File.WriteAllBytesAsync(StateFile, good[..^1]);

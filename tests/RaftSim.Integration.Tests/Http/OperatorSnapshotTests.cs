@@ -57,9 +57,13 @@ public sealed class OperatorSnapshotTests : IDisposable
         int copies = 0;
         FakeOperator cluster = new()
         {
-            Script = request => request is not SaveSnapshotRequest save ? null
-                : (copies += save.Part == 0 ? 1 : 0) > 1 ? PartOf(state, save)
-                : save.Part < 3 ? PartOf(BlobMachine.Noise(4 * Part), save) : new ErrorReply(kind, "it is gone"),
+            Script = request => request switch
+            {
+                SaveSnapshotRequest save when (copies += save.Part == 0 ? 1 : 0) > 1 => PartOf(state, save),
+                SaveSnapshotRequest { Part: < 3 } save => PartOf(BlobMachine.Noise(4 * Part), save),
+                SaveSnapshotRequest => new ErrorReply(kind, "it is gone"),
+                _ => null,
+            },
         };
         await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
         await api.StartAsync();
@@ -83,7 +87,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     [Fact]
     public async Task Damaged_frames_are_noticed()
     {
-        using MemoryStream body = new();
+        await using MemoryStream body = new();
         SnapshotFrames frames = new(body);
         await frames.WriteAsync(new SavedPartReply(1, 0, default, new byte[5], IsLast: false, "any"), default);
         await frames.WriteAsync(new SavedPartReply(1, 1, default, new byte[5], IsLast: true, "any"), default);
@@ -106,7 +110,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     public async Task Parts_that_overtake_are_sent_again()
     {
         byte[] state = StateOf(BlobMachine.Noise(7 * Part));
-        using MemoryStream written = new();
+        await using MemoryStream written = new();
         int asked = 0;
         FakeOperator cluster = new();
         cluster.Script = request =>
@@ -154,7 +158,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         byte[] start = Archives.Gzip(TarFiles.HeaderOf("state.bin", 1L << 50, DateTimeOffset.UnixEpoch));
         await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "a.snap"), [.. start, .. new byte[7 * Part]]);
         Assert.Matches(
-            @"failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB",
+            "failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB",
             await InProcess.FailAsync(
                 _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
     }
@@ -200,7 +204,7 @@ public sealed class OperatorSnapshotTests : IDisposable
 
     private static async Task<byte[]> SaveAsync(byte[] state)
     {
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         await new RaftClient(new FakeOperator { Script = request => PartOf(state, (SaveSnapshotRequest)request) })
             .SaveAsync(archive);
         return archive.ToArray();

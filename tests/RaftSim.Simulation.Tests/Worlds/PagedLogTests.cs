@@ -200,6 +200,6 @@ public sealed class PagedLogTests
     private sealed class Fragile : IStateMachine
     {
         public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length);
+            ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length, nameof(entry));
     }
 }

@@ -98,8 +98,8 @@ internal sealed class RestoreSteps(
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            long? free = server.Id == self.Id ? self.FreeBytes()
-                : members.IsAlive(server, now) ? members.Find(server)?.FreeBytes : null;
+            long? reported = members.IsAlive(server, now) ? members.Find(server)?.FreeBytes : null;
+            long? free = server.Id == self.Id ? self.FreeBytes() : reported;
             if (RestoreSpace.Problem(members.Display(server.Id), bytes, free) is { } problem)
             {
                 return problem;

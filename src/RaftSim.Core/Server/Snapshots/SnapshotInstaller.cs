@@ -163,7 +163,7 @@ internal sealed class SnapshotInstaller(
 
     private void FailForWantOfState(LogIndex needed)
     {
-        string found = _onDisk == LogIndex.Zero ? "there is none" : $"it ends at index {_onDisk}";
+        string found = _onDisk == LogIndex.Zero ? "it is missing" : $"it ends at index {_onDisk}";
         shutdown.Fail(self.HasStateOnDisk
             ? $"the state on disk must reach index {needed}, but {found}: {Remedy}"
             : $"the state up to index {needed} is on disk, but this server has no {nameof(IDiskStateMachine)}: start it with its "
