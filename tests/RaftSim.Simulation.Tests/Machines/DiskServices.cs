@@ -37,7 +37,7 @@ internal static class DiskServices
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
             base.Apply(entry, result);
-            ArgumentOutOfRangeException.ThrowIfZero(entry.Payload.Span[0]);
+            ArgumentOutOfRangeException.ThrowIfZero(entry.Payload.Span[0], nameof(entry));
         }
     }
 }
