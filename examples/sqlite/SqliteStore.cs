@@ -82,9 +82,9 @@ public sealed class SqliteStore : IDiskStateMachine
 
     private sealed class Sink(SqliteStore store, FileStream file) : IDiskSnapshotSink
     {
-        public void Write(ReadOnlySpan<byte> bytes) => file.Write(bytes);
+        // One sync of gigabytes would hold up those of Raft's log, so there is one for every 8 MiB.
+        public void Write(ReadOnlySpan<byte> bytes) { file.Write(bytes); file.Flush(file.Position % (8 << 20) < bytes.Length); }
         public void Dispose() { file.Dispose(); File.Delete(file.Name); }
-
         public void Verify()
         {
             file.Flush(flushToDisk: true);
