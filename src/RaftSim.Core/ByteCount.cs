@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim;
 
-/// <summary>Writes sizes for people.</summary>
+/// <summary>Formats a number of bytes with a unit, such as MiB.</summary>
 internal static class ByteCount
 {
     /// <summary>Returns a size such as <c>512 B</c>, <c>1.5 KiB</c> or <c>2 GiB</c>.</summary>

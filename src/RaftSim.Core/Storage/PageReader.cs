@@ -64,7 +64,7 @@ internal sealed class PageReader(long pageBytesMax)
         return null;
     }
 
-    /// <summary>Takes the page that is ready; <see langword="null"/> if there is none.</summary>
+    /// <summary>Takes the page that was read. Returns <see langword="null"/> if no page is ready.</summary>
     public LogEntry[]? Take()
     {
         LogEntry[]? page = _page;

@@ -33,7 +33,7 @@ internal static class TemporaryFile
     public static IEnumerable<string> BestFirst(string?[] folders) =>
         folders.OfType<string>().OrderBy(DiskSpace.IsMemory).ThenByDescending(static folder => DiskSpace.FreeIn(folder));
 
-    /// <summary>Returns the data folder of a server in this process; <see langword="null"/> if there is none.</summary>
+    /// <summary>Returns the data folder of a server in this process, or <see langword="null"/>.</summary>
     public static string? DataFolderOf(IOperator? server) =>
         (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
 

@@ -142,7 +142,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return true;
             }
 
-            // Later inputs share a limit until it has passed, so that the server's thread is told about it only once.
+            // Later inputs reuse the deadline until it passes, so the server's thread is notified only once.
             MonoTime now = clock.Now;
             if (now < _deferredUntil)
             {

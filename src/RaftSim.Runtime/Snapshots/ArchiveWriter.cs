@@ -31,7 +31,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     public long StateBytes { get; private set; }
 
     /// <summary>
-    /// Adds a part, whose content must stay as it is. Part 0 begins the archive anew, and the last part completes it. Throws
+    /// Adds a part, which must not be modified later. Part 0 restarts the archive, and the last part completes it. Throws
     /// <see cref="IOException"/> before the disk is full.
     /// </summary>
     public async Task AddAsync(SavedPartReply part, CancellationToken cancellation)

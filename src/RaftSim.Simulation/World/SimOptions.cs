@@ -45,7 +45,7 @@ public sealed record SimOptions
 
     /// <summary>
     /// A command at which the state machine throws. It replaces about one in a hundred commands of the workload. A server that
-    /// fails at it is started again with the setting that its error names. <see langword="null"/>, the default: there is none.
+    /// fails at it is started again with the setting that its error names. Default: <see langword="null"/>, for no such command.
     /// </summary>
     public ReadOnlyMemory<byte>? FatalCommand { get; init; }
 

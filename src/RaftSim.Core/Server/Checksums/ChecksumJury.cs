@@ -17,7 +17,7 @@ internal sealed class ChecksumJury
     /// <summary>Forgets all samples, because the term has ended.</summary>
     public void Clear() => _samples.Clear();
 
-    /// <summary>Judges the newest sample of a server that can be judged; <see langword="null"/> if there is none.</summary>
+    /// <summary>Judges the newest sample of a server that allows a verdict, or returns <see langword="null"/>.</summary>
     public ChecksumVerdict? Judge(ServerId server, Configuration configuration)
     {
         if (_samples.Count > configuration.Servers.Length)
