@@ -47,6 +47,22 @@ public sealed class RestoreTests
         Assert.Equal(2UL, settings.Config.MinQuorum);
     }
 
+    // Goal: a save releases the captured state as soon as it has read it. A store may keep old pages for as long as it is held.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_finished_save_holds_no_state(string engine)
+    {
+        SumMachine machine = new();
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => machine, engine: engine);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await AddAsync(server, 1);
+        SavedPartReply saved = Assert.IsType<SavedPartReply>(await server.RequestAsync(new SaveSnapshotRequest(Stale: false)));
+        await AddAsync(server, 1);
+
+        Assert.Equal(0, machine.Captures);
+        Assert.Equal(saved, await server.RequestAsync(new SaveSnapshotRequest(Stale: false, saved.Save, saved.Part)));
+    }
+
     // Goal: an archive can be restored to a different cluster, even if the two use different engines.
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext)]

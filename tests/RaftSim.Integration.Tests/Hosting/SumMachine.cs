@@ -10,6 +10,10 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     private const int StateBytes = 1_000;
 
     private long _sum;
+    private int _captures;
+
+    /// <summary>The captured states that were not released yet.</summary>
+    public int Captures => Volatile.Read(ref _captures);
 
     /// <summary>Whether the state machine takes no snapshots.</summary>
     public bool TakesNone { get; init; }
@@ -49,7 +53,16 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
         WriteSum(result);
     }
 
-    public ISnapshotSource? Capture() => TakesNone ? null : new Source(_sum, FailsToRelease);
+    public ISnapshotSource? Capture()
+    {
+        if (TakesNone)
+        {
+            return null;
+        }
+
+        Interlocked.Increment(ref _captures);
+        return new Source(this, _sum);
+    }
 
     public ISnapshotSink BeginRestore() => TakesNone
         ? throw new NotSupportedException("restores nothing")
@@ -62,7 +75,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     }
 
     // The sum, followed by zeros, so that the snapshot has more than one chunk.
-    private sealed class Source(long sum, bool failsToRelease) : ISnapshotSource
+    private sealed class Source(SumMachine machine, long sum) : ISnapshotSource
     {
         private int _at;
 
@@ -78,7 +91,8 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
 
         public void Dispose()
         {
-            if (failsToRelease)
+            Interlocked.Decrement(ref machine._captures);
+            if (machine.FailsToRelease)
             {
                 throw new InvalidOperationException("still in use");
             }

@@ -138,7 +138,14 @@ internal sealed class StateCopies(
         }
         else
         {
-            Answer(copy, copy.EndPart(result.Length));
+            // The copy itself stays, in case the answer is lost.
+            SavedPartReply part = copy.EndPart(result.Length);
+            if (part.IsLast)
+            {
+                apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Release));
+            }
+
+            Answer(copy, part);
         }
     }
 
