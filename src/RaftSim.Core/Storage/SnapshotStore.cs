@@ -7,7 +7,7 @@ public enum SnapshotStoreEventKind : byte
     /// <summary>The folder was read, so <see cref="SnapshotStore.Current"/> is known.</summary>
     Opened,
 
-    /// <summary>The last chunk passed to the store is durable; the next one may follow.</summary>
+    /// <summary>The last chunk passed to the store is written; the next one may follow.</summary>
     Written,
 
     /// <summary>The snapshot is complete and durable, and has replaced the previous one.</summary>
@@ -39,8 +39,8 @@ public readonly record struct SnapshotStoreEvent(
     SnapshotStoreEventKind Kind, ulong Tag = 0, ReadOnlyMemory<byte> Chunk = default, bool IsLast = false, string Text = "");
 
 /// <summary>
-/// Stores the snapshots of a data folder: a complete one and, at times, one that is being written. Each chunk is synced
-/// before the next one is written, so that the log, which shares the disk, never waits long. Not thread-safe. Format
+/// Stores the snapshots of a data folder: a complete one and, at times, one that is being written. That one is synced
+/// while it grows, so that the log, which shares the disk, never waits long. Not thread-safe. Format
 /// and rules: docs/STORAGE.md. Source: dissertation §5.1, crash-safe replacement by rename.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -50,6 +50,9 @@ public sealed class SnapshotStore
     /// This bit is set in the tickets of all operations of a snapshot store, and never in those of the log.
     /// </summary>
     public const ulong TicketBit = 1UL << 63;
+
+    // A sync of this much takes a few milliseconds.
+    internal const int SyncBytes = 2 << 20;
 
     private readonly IDisk _disk;
     private readonly Queue<Operation> _operations = new();
@@ -134,8 +137,13 @@ public sealed class SnapshotStore
         Invariant.Require(broken is null, "only a valid chunk can be written");
         long offset = SnapshotFormat.OffsetOf(_writing, _nextChunk++);
         _isLastWritten = isLast;
-        Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, offset: offset, data: chunk);
-        Submit(new(Purpose.Chunk, _attempt), DiskOpKind.Sync, _writingFile);
+        bool isSynced = isLast || offset / SyncBytes != (offset + chunk.Length) / SyncBytes;
+        Purpose purpose = isSynced ? Purpose.Step : Purpose.Chunk;
+        Submit(new(purpose, _attempt), DiskOpKind.Write, _writingFile, offset: offset, data: chunk);
+        if (isSynced)
+        {
+            Submit(new(Purpose.Chunk, _attempt), DiskOpKind.Sync, _writingFile);
+        }
     }
 
     /// <summary>Gives up the snapshot that is being written, if any.</summary>

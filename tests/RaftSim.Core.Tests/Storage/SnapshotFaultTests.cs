@@ -25,8 +25,8 @@ public sealed class SnapshotFaultTests
             }
         }
 
-        // Create, header, two chunks with a sync each, rename, and sync of the folder.
-        Assert.Equal(8 * 3, attempts);
+        // Create, header, two chunks, their sync, rename, and sync of the folder.
+        Assert.Equal(7 * 3, attempts);
     }
 
     // Goal: operations still pending from an attempt that a full disk ended do not fail the server or the next attempt.

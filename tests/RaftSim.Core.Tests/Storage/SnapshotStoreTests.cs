@@ -30,10 +30,9 @@ public sealed class SnapshotStoreTests
         Assert.False(again.Store.IsWriting);
     }
 
-    // Goal: every chunk is synced before the next is written. The file gets its final name last, and the snapshot
-    // counts only once that name is durable.
+    // Goal: the file is synced before it gets its final name, and the snapshot counts only once that name is durable.
     [Fact]
-    public void A_chunk_is_synced_before_the_next_and_the_name_before_the_end()
+    public void The_file_is_synced_before_its_name_and_the_name_before_the_end()
     {
         SnapshotRig rig = SnapshotRig.Opened();
         rig.Operations.Clear();
@@ -41,10 +40,28 @@ public sealed class SnapshotStoreTests
 
         Assert.Equal(
             [
-                DiskOpKind.Create, DiskOpKind.Write, DiskOpKind.Write, DiskOpKind.Sync, DiskOpKind.Write, DiskOpKind.Sync,
+                DiskOpKind.Create, DiskOpKind.Write, DiskOpKind.Write, DiskOpKind.Write, DiskOpKind.Sync,
                 DiskOpKind.Rename, DiskOpKind.SyncDirectory,
             ],
             rig.Operations.Select(operation => operation.Kind));
+    }
+
+    // Goal: a large snapshot is synced while it grows, so that no sync of the log waits for all of it.
+    [Fact]
+    public void A_large_snapshot_is_synced_in_steps()
+    {
+        SnapshotRig rig = SnapshotRig.Opened();
+        StoredSnapshot large = Of5 with { ChunkBytes = SnapshotStore.SyncBytes / 4 };
+        rig.Store.Create(large);
+        for (ulong number = 0; number < 9; number++)
+        {
+            byte[] chunk = new byte[SnapshotFormat.ChunkHeaderBytes + large.ChunkBytes];
+            SnapshotFormat.SealChunk(chunk, large.Id, number, isLast: false);
+            rig.Store.Write(chunk);
+            Assert.Equal([new(SnapshotStoreEventKind.Written)], rig.Run());
+        }
+
+        Assert.Equal(2, rig.Operations.Count(operation => operation.Kind == DiskOpKind.Sync));
     }
 
     // Goal: a second snapshot replaces the first, whose file is deleted only after the second's name is durable.

@@ -43,7 +43,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     /// <summary>The number of chunks accepted so far.</summary>
     public ulong Taken { get; private set; }
 
-    /// <summary>Whether a chunk was passed to the store and is not durable yet.</summary>
+    /// <summary>Whether a chunk was passed to the store and is not written yet.</summary>
     public bool IsChunkBeingWritten { get; private set; }
 
     /// <summary>Returns the next chunk to request; false if enough chunks are under way.</summary>
@@ -113,7 +113,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
         return true;
     }
 
-    /// <summary>Returns the next chunk to write, if it has arrived and the previous one is durable.</summary>
+    /// <summary>Returns the next chunk to write, if it has arrived and the previous one is written.</summary>
     public bool TryNextToWrite(out ReadOnlyMemory<byte> chunk)
     {
         chunk = default;
@@ -128,6 +128,6 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
         return true;
     }
 
-    /// <summary>Records that the written chunk is durable.</summary>
+    /// <summary>Records that the store has written the chunk.</summary>
     public void Written() => IsChunkBeingWritten = false;
 }

@@ -13,6 +13,9 @@ internal sealed class SnapshotInstaller(
 {
     private const string Remedy = "put the state back, or empty the data folder so that this server joins as a new one";
 
+    // The next chunks are read while the state machine loads one.
+    private const int StepsMax = 3;
+
     private SnapshotRestore? _restore;
 
     // The step that opens a state on disk, the start of the log, and the last entry that this state includes.
@@ -64,7 +67,7 @@ internal sealed class SnapshotInstaller(
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast, MonoTime now)
     {
         SnapshotRestore restore = _restore!;
-        restore.IsAtEnd = isLast;
+        (restore.Tag, restore.IsAtEnd) = (null, isLast);
         ReadOnlyMemory<byte> content = restore.Take(chunk[SnapshotFormat.ChunkHeaderBytes..]);
         if (restore.Manifest is { IsStub: true })
         {
@@ -75,18 +78,15 @@ internal sealed class SnapshotInstaller(
             applier.State.Use(restore.Manifest.UsedVersion);
             shutdown.Fail(applier.Outdated!);
         }
-        else if (!content.IsEmpty)
-        {
-            Memory<byte> bytes = MemoryMarshal.AsMemory(content);
-            apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.Restore, Buffer: bytes));
-        }
-        else if (isLast)
-        {
-            End(restore, now);
-        }
         else
         {
-            ReadOn(restore);
+            if (!content.IsEmpty)
+            {
+                restore.Steps++;
+                apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.Restore, Buffer: MemoryMarshal.AsMemory(content)));
+            }
+
+            Continue(restore, now);
         }
     }
 
@@ -182,20 +182,24 @@ internal sealed class SnapshotInstaller(
             applier.NoteWakeAt(_committingThrough, result.WakeAt);
             FinishCommit(now);
         }
-        else if (_restore is { IsAtEnd: true })
-        {
-            End(_restore, now);
-        }
         else
         {
-            ReadOn(_restore!);
+            _restore!.Steps--;
+            Continue(_restore, now);
         }
     }
 
-    private void ReadOn(SnapshotRestore restore)
+    private void Continue(SnapshotRestore restore, MonoTime now)
     {
-        restore.Tag = identities.NextNumber();
-        store.Read(restore.NextChunk++, restore.Tag);
+        if (restore is { IsAtEnd: true, Steps: 0 })
+        {
+            End(restore, now);
+        }
+        else if (restore is { IsAtEnd: false, Tag: null, Steps: < StepsMax })
+        {
+            restore.Tag = identities.NextNumber();
+            store.Read(restore.NextChunk++, restore.Tag.Value);
+        }
     }
 
     private void End(SnapshotRestore restore, MonoTime now)

@@ -23,8 +23,11 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     /// <summary>The next chunk to read.</summary>
     public ulong NextChunk { get; set; }
 
-    /// <summary>The number of the latest request for a chunk.</summary>
-    public ulong Tag { get; set; }
+    /// <summary>The number of the request for a chunk; <see langword="null"/> while no chunk is being read.</summary>
+    public ulong? Tag { get; set; }
+
+    /// <summary>The steps that the apply stage has not finished. The first one begins the restore.</summary>
+    public int Steps { get; set; } = 1;
 
     /// <summary>Whether the chunk read last is the last one.</summary>
     public bool IsAtEnd { get; set; }
