@@ -65,6 +65,9 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     private async Task SaveAsync()
     {
         int leader = await cluster.LeaderAsync();
+
+        // The servers have just started, so the first writes wait for the compiler.
+        await cluster.OrderAsync(leader, "load");
         cluster.ResetPeaks();
         Load usual = Load.Parse(await cluster.OrderAsync(leader, "load"));
         _normal = [.. LargeCluster.Members.Select(cluster.PeakOf)];

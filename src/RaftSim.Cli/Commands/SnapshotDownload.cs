@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Microsoft.Win32.SafeHandles;
 using RaftSim.Cli.Output;
 using RaftSim.Runtime;
 
@@ -10,12 +9,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
 {
     private const string Stage = "Saving";
 
-    // The file is synced while it grows. One large sync at the end would take longer, and stall a server on the same disk.
-    private const long SyncBytes = 16 << 20;
-
-    private readonly SafeFileHandle _handle = file.SafeFileHandle;
-    private Task _syncing = Task.CompletedTask;
-    private long _syncedAt;
+    private readonly GrowingFile _growing = new(file);
 
     /// <summary>
     /// Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
@@ -46,11 +40,11 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
         }
         finally
         {
-            await _syncing;
+            await _growing.Syncing;
         }
 
         await file.FlushAsync(cancellation);
-        FileSync.Sync(_handle, file.Name);
+        FileSync.Sync(file.SafeFileHandle, file.Name);
         return failure;
     }
 
@@ -76,14 +70,9 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
         }
     }
 
-    // A sync that has failed stays, because the system reports the failure only once.
     private void Advance(long done, long? all)
     {
         progress.Report(Stage, done, all);
-        if (_syncing.IsCompletedSuccessfully && Math.Abs(done - _syncedAt) >= SyncBytes)
-        {
-            _syncedAt = done;
-            _syncing = Task.Run(() => FileSync.Sync(_handle, file.Name));
-        }
+        _growing.NoteLength(done);
     }
 }

@@ -81,7 +81,7 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="IOException">The archive cannot be written, or its disk is nearly full.</exception>
     public async Task SaveAsync(Stream archive, bool stale = false, CancellationToken cancellationToken = default) =>
         ThrowIfFailed(await OperatorSnapshot
-            .SaveAsync(_server, stale, Seekable(archive), TimeProvider.System.GetUtcNow(), cancellationToken)
+            .SaveAsync(_server, stale, Seekable(archive), TimeProvider.System.GetUtcNow(), cancellationToken, isKept: true)
             .ConfigureAwait(false));
 
     /// <summary>

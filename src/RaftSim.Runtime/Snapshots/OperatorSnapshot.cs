@@ -19,14 +19,28 @@ internal static class OperatorSnapshot
     /// <param name="archive">Receives the archive. It must be able to seek.</param>
     /// <param name="now">The time that the archive records.</param>
     /// <param name="cancellation">Ends the attempt.</param>
+    /// <param name="isKept">Whether the archive will be synced, so that it pays to begin with that.</param>
     public static async Task<ErrorReply?> SaveAsync(
-        IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation)
+        IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation, bool isKept = false)
     {
+        GrowingFile? growing = isKept && archive is FileStream file ? new(file) : null;
         ArchiveWriter writer = new(archive, now);
         await using (writer.ConfigureAwait(false))
         {
-            return await CopyAsync(server, isStale, part => writer.AddAsync(part, cancellation), cancellation)
-                .ConfigureAwait(false);
+            try
+            {
+                return await CopyAsync(server, isStale, AddAsync, cancellation).ConfigureAwait(false);
+            }
+            finally
+            {
+                await (growing?.Syncing ?? Task.CompletedTask).ConfigureAwait(false);
+            }
+        }
+
+        async Task AddAsync(SavedPartReply part)
+        {
+            await writer.AddAsync(part, cancellation).ConfigureAwait(false);
+            growing?.NoteLength(writer.StateBytes);
         }
     }
 
@@ -37,6 +51,7 @@ internal static class OperatorSnapshot
     public static async Task<ErrorReply?> CopyAsync(
         IOperator server, bool isStale, Func<SavedPartReply, Task> take, CancellationToken cancellation)
     {
+        SavePace pace = SavePace.Of(server);
         for (int attempt = 1; ; attempt++)
         {
             ServerReply reply = await server.RequestAsync(new SaveSnapshotRequest(isStale), cancellation).ConfigureAwait(false);
@@ -46,6 +61,7 @@ internal static class OperatorSnapshot
                     server.RequestAsync(new SaveSnapshotRequest(isStale, part.Save, part.Part + 1), cancellation);
                 await take(part).ConfigureAwait(false);
                 reply = await next.ConfigureAwait(false);
+                await pace.AfterPartAsync(cancellation).ConfigureAwait(false);
             }
 
             if (reply is SavedPartReply last)

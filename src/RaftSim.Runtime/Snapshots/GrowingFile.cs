@@ -1,0 +1,28 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Syncs a file in the background while it grows. One large sync at the end would take longer, and stall a server on the
+/// same disk.
+/// </summary>
+internal sealed class GrowingFile(FileStream file)
+{
+    private const long SyncBytes = 1 << 20;
+
+    private readonly SafeFileHandle _handle = file.SafeFileHandle;
+    private long _syncedAt;
+
+    /// <summary>The latest sync. One that has failed stays, because the system reports the failure only once.</summary>
+    public Task Syncing { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Notes the bytes that were written so far.</summary>
+    public void NoteLength(long length)
+    {
+        if (Syncing.IsCompletedSuccessfully && Math.Abs(length - _syncedAt) >= SyncBytes)
+        {
+            _syncedAt = length;
+            Syncing = Task.Run(() => FileSync.Sync(_handle, file.Name));
+        }
+    }
+}
