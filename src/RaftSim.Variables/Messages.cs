@@ -1,0 +1,96 @@
+using System.Text.Json.Serialization;
+using RaftSim.Server;
+
+namespace RaftSim.Variables;
+
+/// <summary>A change of one variable. Logs contain these as JSON, so no name may change.</summary>
+/// <param name="Path">The variable.</param>
+[JsonDerivedType(typeof(SetVariable), "set"), JsonDerivedType(typeof(DeleteVariable), "delete")]
+[JsonDerivedType(typeof(AcquireLock), "acquire"), JsonDerivedType(typeof(RenewLock), "renew")]
+[JsonDerivedType(typeof(ReleaseLock), "release")]
+internal abstract record VariableCommand(string Path);
+
+/// <summary>Creates a variable, or replaces its items.</summary>
+/// <param name="Path">The variable.</param>
+/// <param name="Items">At least one key and value.</param>
+/// <param name="Cas">The index that its last change must have; 0 if it must not exist.</param>
+/// <param name="LockId">The caller's lock. As in Nomad, a variable without a lock gets this one, on the default terms.</param>
+internal sealed record SetVariable(
+    string Path, IReadOnlyDictionary<string, string> Items, ulong? Cas = null, string? LockId = null) : VariableCommand(Path);
+
+/// <summary>Deletes a variable, unless it is locked.</summary>
+/// <param name="Path">The variable.</param>
+/// <param name="Cas">The index that its last change must have; 0 if it must not exist.</param>
+internal sealed record DeleteVariable(string Path, ulong? Cas = null) : VariableCommand(Path);
+
+/// <summary>Locks a variable and replaces its items. It succeeds again with the same id, so it is safe to repeat.</summary>
+/// <param name="Path">The variable, which need not exist.</param>
+/// <param name="Items">Any number of keys and values.</param>
+/// <param name="Terms">The lock.</param>
+internal sealed record AcquireLock(string Path, IReadOnlyDictionary<string, string> Items, LockTerms Terms)
+    : VariableCommand(Path);
+
+/// <summary>Starts the TTL of a lock again, unless it has expired.</summary>
+/// <param name="Path">The variable.</param>
+/// <param name="LockId">The caller's lock.</param>
+internal sealed record RenewLock(string Path, string LockId) : VariableCommand(Path);
+
+/// <summary>Removes a lock at once, and keeps the items.</summary>
+/// <param name="Path">The variable.</param>
+/// <param name="LockId">The caller's lock.</param>
+internal sealed record ReleaseLock(string Path, string LockId) : VariableCommand(Path);
+
+/// <summary>What a command has done. Only <see cref="Done"/> changes anything.</summary>
+internal enum Outcome
+{
+    /// <summary>The command has succeeded.</summary>
+    Done = 0,
+
+    /// <summary>The variable's index is not the expected one.</summary>
+    Conflict = 1,
+
+    /// <summary>The variable has another lock, or the lock to renew has expired.</summary>
+    Locked = 2,
+
+    /// <summary>The variable has no lock to renew or release.</summary>
+    NotLocked = 3,
+
+    /// <summary>There is no variable with a lock to renew or release.</summary>
+    NotFound = 4,
+}
+
+/// <summary>The answer to a command.</summary>
+/// <param name="Outcome">What it has done.</param>
+/// <param name="Variable">After a success the variable without its items, and after a conflict all of it, if it exists.</param>
+internal sealed record VariableAnswer(Outcome Outcome, Variable? Variable = null);
+
+/// <summary>A question about variables.</summary>
+[JsonDerivedType(typeof(ReadVariable), "read"), JsonDerivedType(typeof(ListVariables), "list")]
+internal abstract record VariableQuery;
+
+/// <summary>Asks for one variable with its items.</summary>
+/// <param name="Path">The variable.</param>
+internal sealed record ReadVariable(string Path) : VariableQuery;
+
+/// <summary>Asks for variables without their items, in the order of their paths.</summary>
+/// <param name="Prefix">What the paths start with.</param>
+/// <param name="From">The lowest path.</param>
+/// <param name="Limit">The maximum number of variables.</param>
+internal sealed record ListVariables(string Prefix, string From = "", int Limit = int.MaxValue) : VariableQuery;
+
+/// <summary>The answer to a query.</summary>
+/// <param name="Variables">The variables that were found.</param>
+/// <param name="Index">The index of the last change of any variable; 0 before the first.</param>
+internal sealed record FoundVariables(IReadOnlyList<Variable> Variables, ulong Index);
+
+/// <summary>The JSON of commands, queries, answers and snapshots. It refuses whatever the types do not declare.</summary>
+[JsonSourceGenerationOptions(
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow, AllowDuplicateProperties = false,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(VariableCommand)), JsonSerializable(typeof(VariableAnswer))]
+[JsonSerializable(typeof(VariableQuery)), JsonSerializable(typeof(FoundVariables)), JsonSerializable(typeof(SnapshotHeader))]
+internal sealed partial class VariableJson : JsonSerializerContext
+{
+    /// <summary>Writes and reads these types.</summary>
+    public static RaftSerializer Serializer => field ??= RaftSerializer.Json(Default);
+}

@@ -1,0 +1,66 @@
+using System.Text;
+
+namespace RaftSim.Variables;
+
+/// <summary>Nomad's limits for variables, with the texts that its clients know. No text contains a value.</summary>
+internal static class VariableRules
+{
+    private const int PathLengthMax = 128;
+    private const int ItemBytesMax = 64 << 10;
+
+    /// <summary>Returns the terms of a lock whose caller names no times.</summary>
+    public static LockTerms DefaultTerms(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));
+
+    /// <summary>Returns why a command is invalid in every state, or <see langword="null"/> if it is valid.</summary>
+    public static string? ProblemOf(VariableCommand? command) => command switch
+    {
+        SetVariable { Items.Count: 0 } => "variable missing required Items object",
+        SetVariable { LockId: "" } or AcquireLock { Terms.Id: "" } or ReleaseLock { LockId: "" } => "missing lock information",
+        SetVariable set => ProblemOf(set.Items) ?? ProblemOfPath(set.Path),
+        AcquireLock acquire => ProblemOf(acquire.Items) ?? ProblemOfPath(acquire.Path) ?? ProblemOf(acquire.Terms),
+        ReleaseLock release => ProblemOfPath(release.Path),
+        DeleteVariable or RenewLock => null,
+        _ => "the command is unknown",
+    };
+
+    /// <summary>Returns why no commands can have made this variable, or <see langword="null"/> if they can.</summary>
+    public static string? ProblemOf(Variable? variable) => variable switch
+    {
+        null or { Items: null } => "a variable has no items",
+        { Lock.ExpiresAt.Ticks: < 0 or > long.MaxValue / 2 } => "the end of a lock is out of range",
+        _ => ProblemOf(variable.Items) ?? ProblemOfPath(variable.Path) ?? ProblemOf(variable.Lock?.Terms),
+    };
+
+    /// <summary>Puts a text in quotes, for a message.</summary>
+    public static string Quoted(string text) =>
+        $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+
+    private static string? ProblemOf(IReadOnlyDictionary<string, string> items) =>
+        items.Values.Any(static value => value is null) ? "the value of an item must not be null"
+        : items.Sum(static item => Encoding.UTF8.GetByteCount(item.Key) + Encoding.UTF8.GetByteCount(item.Value)) > ItemBytesMax
+            ? "variables are limited to 64KiB in total size"
+            : null;
+
+    private static string? ProblemOf(LockTerms? terms) => terms switch
+    {
+        null => null,
+        { Ttl.Nanos: < 0 } or { Delay.Nanos: < 0 } => "Lock delay and TTL must be positive",
+        _ when terms.Ttl < Duration.Seconds(10) || terms.Ttl > TimeSpan.FromHours(24) =>
+            "TTL must be between 10 seconds and 24 hours",
+        _ => null,
+    };
+
+    private static string? ProblemOfPath(string path) => path.Split('/') switch
+    {
+        _ when path.Length is 0 or > PathLengthMax || !path.All(IsAllowedInPath) => $"invalid path {Quoted(path)}",
+        [not "nomad", ..] or [_, "jobs" or "sentinel", ..] or [_, "job-templates", _] => null,
+        [_] => "\"nomad\" is a reserved top-level directory path, but you may write variables to \"nomad/jobs\", "
+            + "\"nomad/job-templates\", \"nomad/sentinel\", or below",
+        [_, "job-templates", ..] => "\"nomad/job-templates\" is a reserved directory path, but you may write variables at the "
+            + "level below it, for example, \"nomad/job-templates/template-name\"",
+        _ => "only paths at \"nomad/jobs\" or \"nomad/job-templates\" and below are valid paths under the top-level "
+            + "\"nomad\" directory",
+    };
+
+    private static bool IsAllowedInPath(char c) => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '~' or '/';
+}

@@ -1,0 +1,95 @@
+using System.Buffers;
+using RaftSim.Server;
+
+namespace RaftSim.Variables;
+
+/// <summary>The first line of a snapshot.</summary>
+/// <param name="Format">The number of the format.</param>
+/// <param name="Index">The index of the last change.</param>
+/// <param name="Count">The number of variables that follow.</param>
+internal sealed record SnapshotHeader(int Format, ulong Index, int Count);
+
+/// <summary>Saves and loads a table as lines of JSON: a header, and then the variables. It holds one line at a time.</summary>
+internal static class VariableSnapshot
+{
+    private const int Format = 1;
+    private const byte LineEnd = (byte)'\n';
+
+    /// <summary>Returns a source that writes the table while it is read.</summary>
+    public static ISnapshotSource Save(VariableTable table) => new Source(LinesOf(table).GetEnumerator());
+
+    /// <summary>Returns a sink that builds a table, and hands it over when it is committed.</summary>
+    public static ISnapshotSink Load(Action<VariableTable> commit) => new Sink(commit);
+
+    private static IEnumerable<byte[]> LinesOf(VariableTable table) =>
+        table.All.Select(LineOf).Prepend(LineOf(new SnapshotHeader(Format, table.Index, table.All.Count)));
+
+    private static byte[] LineOf<T>(T value) => [.. VariableJson.Serializer.ToBytes(value), LineEnd];
+
+    private sealed class Source(IEnumerator<byte[]> lines) : ISnapshotSource
+    {
+        private ReadOnlyMemory<byte> _rest;
+
+        public int Read(Span<byte> buffer)
+        {
+            if (_rest.IsEmpty && lines.MoveNext())
+            {
+                _rest = lines.Current;
+            }
+
+            int length = Math.Min(buffer.Length, _rest.Length);
+            _rest.Span[..length].CopyTo(buffer);
+            _rest = _rest[length..];
+            return length;
+        }
+
+        public void Dispose() => lines.Dispose();
+    }
+
+    private sealed class Sink(Action<VariableTable> commit) : ISnapshotSink
+    {
+        private readonly ArrayBufferWriter<byte> _line = new();
+        private SnapshotHeader? _header;
+        private VariableTable _table = VariableTable.Empty;
+
+        public void Write(ReadOnlySpan<byte> bytes)
+        {
+            for (int end; (end = bytes.IndexOf(LineEnd)) >= 0; bytes = bytes[(end + 1)..])
+            {
+                _line.Write(bytes[..end]);
+                Add(_line.WrittenMemory);
+                _line.ResetWrittenCount();
+            }
+
+            _line.Write(bytes);
+        }
+
+        public void Verify()
+        {
+            if (_line.WrittenCount > 0 || _table.All.Count != _header?.Count)
+            {
+                throw new InvalidDataException("the saved variables are incomplete");
+            }
+        }
+
+        public void Commit() => commit(_table with { Index = _header!.Index });
+
+        public void Dispose() { }
+
+        private void Add(ReadOnlyMemory<byte> line)
+        {
+            if (_header is null)
+            {
+                _header = VariableJson.Serializer.Read<SnapshotHeader?>(line) is { Format: Format } header
+                    ? header
+                    : throw new InvalidDataException($"the saved variables are not in format {Format}, which this version reads");
+                return;
+            }
+
+            Variable variable = VariableJson.Serializer.Read<Variable>(line);
+            _table = VariableRules.ProblemOf(variable) is { } problem
+                ? throw new InvalidDataException($"the saved variables are damaged: {problem}")
+                : _table.With(variable.Path, variable);
+        }
+    }
+}

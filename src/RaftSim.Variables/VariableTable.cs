@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+
+namespace RaftSim.Variables;
+
+/// <summary>All variables at one moment. It is immutable, so snapshots and lists read it while commands continue.</summary>
+/// <param name="All">The variables, in the order of their paths.</param>
+/// <param name="Locked">Those with a lock, in the order in which the locks end.</param>
+/// <param name="Index">The index of the last change that callers can see; 0 before the first.</param>
+/// <param name="Checksum">The sum of the variables' hashes, which a change updates without reading the others.</param>
+internal sealed record VariableTable(
+    ImmutableSortedSet<Variable> All, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
+{
+    /// <summary>The state before the first command.</summary>
+    public static VariableTable Empty { get; } = new(
+        ImmutableSortedSet.Create<Variable>(Comparer<Variable>.Create(ByPath)),
+        ImmutableSortedSet.Create<Variable>(Comparer<Variable>.Create(ByEndOfLock)),
+        Index: 0,
+        Checksum: 0);
+
+    /// <summary>Returns the variable with this path, if there is one.</summary>
+    public Variable? Find(string path) => All.TryGetValue(Named(path), out Variable found) ? found : null;
+
+    /// <summary>Returns the variables whose paths start with a prefix, from a path on. It visits no others.</summary>
+    public IEnumerable<Variable> List(string prefix, string from)
+    {
+        int place = All.IndexOf(Named(string.CompareOrdinal(from, prefix) > 0 ? from : prefix));
+        int first = place < 0 ? ~place : place;
+        return Enumerable.Range(first, All.Count - first).Select(i => All[i])
+            .TakeWhile(variable => variable.Path.StartsWith(prefix, StringComparison.Ordinal));
+    }
+
+    /// <summary>Returns the table in which a path has another variable, or none.</summary>
+    public VariableTable With(string path, Variable? next)
+    {
+        Variable? old = Find(path);
+        ImmutableSortedSet<Variable> all = old is null ? All : All.Remove(old);
+        ImmutableSortedSet<Variable> locked = old?.Lock is null ? Locked : Locked.Remove(old);
+        return this with
+        {
+            All = next is null ? all : all.Add(next),
+            Locked = next?.Lock is null ? locked : locked.Add(next),
+            Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
+        };
+    }
+
+    private static Variable Named(string path) => new(path, Items: null, default, default, Lock: null);
+
+    private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
+
+    private static int ByEndOfLock(Variable a, Variable b) =>
+        a.Lock!.EndsAt().CompareTo(b.Lock!.EndsAt()) is not 0 and int order ? order : ByPath(a, b);
+
+    private static ulong HashOf(Variable? variable) => variable is null
+        ? 0
+        : BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(VariableJson.Serializer.ToBytes(variable)));
+}

@@ -1,0 +1,168 @@
+using System.Buffers;
+using System.Text;
+using RaftSim.Server;
+using RaftSim.Variables;
+
+namespace RaftSim.Integration.Tests.Variables;
+
+/// <summary>The state machine of variables, without a server.</summary>
+public sealed class VariableStoreTests
+{
+    private static readonly RaftSerializer Json = VariableJson.Serializer;
+    private static readonly Dictionary<string, string> Blue = new(StringComparer.Ordinal) { ["sky"] = "blue\n" };
+
+    private readonly IStateMachine _store = new VariableStore();
+    private ulong _index;
+
+    // Goal: a write or a deletion with an index succeeds only on that version, and a conflict shows the current one.
+    [Fact]
+    public void Check_and_set_needs_the_index_of_the_last_change()
+    {
+        Assert.Equal(new VariableAnswer(Outcome.Conflict), Apply(new SetVariable("a", Blue, Cas: 7)));
+        Assert.Equal(Outcome.Done, Apply(new SetVariable("a", Blue, Cas: 0)).Outcome);
+        Assert.Equal(Blue, Apply(new SetVariable("a", Blue, Cas: 0)).Variable!.Items);
+        Variable changed = Apply(new SetVariable("a", Blue, Cas: 2)).Variable!;
+        Assert.Equal((new Stamp(2, 200), new Stamp(4, 400)), (changed.Created, changed.Modified));
+        Assert.Equal(Outcome.Conflict, Apply(new DeleteVariable("a", Cas: 2)).Outcome);
+        Assert.Equal(new VariableAnswer(Outcome.Done), Apply(new DeleteVariable("a", Cas: 4)));
+        Assert.Equal(new VariableAnswer(Outcome.Done), Apply(new DeleteVariable("a", Cas: 0)));
+        Assert.Equal(6UL, Query(new ReadVariable("a")).Index);
+    }
+
+    // Goal: only the holder changes a locked variable, and it may repeat its request.
+    [Fact]
+    public void A_lock_excludes_all_but_its_holder()
+    {
+        Assert.Equal(Outcome.NotFound, Apply(new RenewLock("a", "mine")).Outcome);
+        Assert.Equal(Outcome.Done, Apply(Acquire("a", "mine")).Outcome);
+        VariableCommand[] others =
+        [
+            Acquire("a", "other"), new SetVariable("a", Blue), new SetVariable("a", Blue, LockId: "other"),
+            new DeleteVariable("a"), new RenewLock("a", "other"), new ReleaseLock("a", "other"),
+        ];
+        Assert.All(others, command => Assert.Equal(new VariableAnswer(Outcome.Locked), Apply(command)));
+        Assert.Equal(Outcome.Done, Apply(Acquire("a", "mine")).Outcome);
+        Assert.Equal(Acquire("a", "mine").Terms, Apply(new SetVariable("a", Blue, LockId: "mine")).Variable!.Lock!.Terms);
+        Assert.Null(Apply(new ReleaseLock("a", "mine")).Variable!.Lock);
+        Assert.Equal(Outcome.NotLocked, Apply(new ReleaseLock("a", "mine")).Outcome);
+        Assert.Equal(Blue, Query(new ReadVariable("a")).Variables.Single().Items);
+        Assert.Null(_store.WakeAt);
+    }
+
+    // Goal: a lock can be renewed for twice its TTL, and ends after the delay, with all others that are due.
+    [Fact]
+    public void A_lock_ends_after_twice_its_TTL_and_its_delay()
+    {
+        Apply(Acquire("a", "x"));
+        Apply(Acquire("b", "x"));
+        Apply(Acquire("c", "x"));
+        Assert.Equal(3UL, Apply(new RenewLock("c", "x"), second: 19).Variable!.Modified.Index);
+        Assert.Equal(Outcome.Locked, Apply(new RenewLock("a", "x"), second: 20).Outcome);
+        Assert.Equal(Outcome.Locked, Apply(Acquire("a", "y"), second: 24).Outcome);
+        Assert.Equal((TimeSpan.FromSeconds(25), 3UL), (_store.WakeAt, Query(new ListVariables("")).Index));
+
+        _store.Wake(Entry([], second: 25));
+        Assert.Equal(
+            [(false, new Stamp(7, 100)), (false, new Stamp(7, 200)), (true, new Stamp(3, 300))],
+            Query(new ListVariables("")).Variables.Select(variable => (variable.Lock is not null, variable.Modified)));
+        Assert.Equal(TimeSpan.FromSeconds(44), _store.WakeAt);
+    }
+
+    // Goal: a list is ordered by bytes, and has only the paths that were asked for.
+    [Theory]
+    [InlineData("", "", 9, "B a a-b a/1 a/2 b")]
+    [InlineData("a/", "", 9, "a/1 a/2")]
+    [InlineData("a", "a-c", 1, "a/1")]
+    [InlineData("a", "b", 9, "")]
+    [InlineData("c", "", 9, "")]
+    public void A_list_has_a_range_of_paths(string prefix, string from, int limit, string paths)
+    {
+        Array.ForEach(["b", "a/2", "a", "a/1", "B", "a-b"], path => Apply(new SetVariable(path, Blue)));
+        Assert.Equal(
+            paths, string.Join(' ', Query(new ListVariables(prefix, from, limit)).Variables.Select(found => found.Path)));
+    }
+
+    // Goal: a snapshot has the state at its capture, in whatever pieces it arrives; a part of one is refused.
+    [Fact]
+    public void A_snapshot_restores_variables_locks_and_the_checksum()
+    {
+        byte[] empty = BytesOf(_store.Capture()!);
+        Apply(new SetVariable("gone", Blue));
+        Apply(new SetVariable("a", Blue));
+        Apply(Acquire("b", "x"));
+        Apply(new DeleteVariable("gone"));
+        ulong? checksum = _store.GetStateChecksum();
+        ISnapshotSource source = _store.Capture()!;
+        Apply(new RenewLock("b", "x"), second: 1);
+        Assert.NotEqual(checksum, _store.GetStateChecksum());
+
+        byte[] saved = BytesOf(source);
+        Restore(saved);
+        Assert.Equal((checksum, TimeSpan.FromSeconds(25)), (_store.GetStateChecksum(), _store.WakeAt));
+        Assert.Equal(Blue, Query(new ReadVariable("a")).Variables.Single().Items);
+        Assert.All(Enumerable.Range(0, saved.Length), end => Assert.Throws<InvalidDataException>(() => Restore(saved[..end])));
+        Restore(empty);
+        Assert.Empty(Query(new ListVariables("")).Variables);
+    }
+
+    // Goal: nothing enters the log that Apply could not handle, or that breaks a limit.
+    [Theory]
+    [InlineData("null")]
+    [InlineData("""{"Path":"a"}""")]
+    [InlineData("""{"$type":"delete"}""")]
+    [InlineData("""{"$type":"delete","Path":null}""")]
+    [InlineData("""{"$type":"delete","Path":"a","Later":1}""")]
+    [InlineData("""{"$type":"set","Path":"a","Items":{}}""")]
+    [InlineData("""{"$type":"set","Path":"a","Items":{"k":null}}""")]
+    [InlineData("""{"$type":"set","Path":"a.b","Items":{"k":"v"}}""")]
+    [InlineData("""{"$type":"set","Path":"nomad/a","Items":{"k":"v"}}""")]
+    [InlineData("""{"$type":"acquire","Path":"a","Items":{},"Terms":{"Id":"x","Ttl":{"Nanos":1},"Delay":{"Nanos":1}}}""")]
+    public void A_malformed_command_is_refused(string command) =>
+        Assert.NotNull(Record.Exception(() => _store.ValidateCommand(Encoding.UTF8.GetBytes(command))));
+
+    private static AcquireLock Acquire(string path, string id) =>
+        new(path, new Dictionary<string, string>(StringComparer.Ordinal), new(id, Duration.Seconds(10), Duration.Seconds(5)));
+
+    private static byte[] BytesOf(ISnapshotSource source)
+    {
+        using (source)
+        {
+            List<byte> bytes = [];
+            byte[] piece = new byte[7];
+            for (int length; (length = source.Read(piece)) > 0;)
+            {
+                bytes.AddRange(piece[..length]);
+            }
+
+            return [.. bytes];
+        }
+    }
+
+    private void Restore(byte[] saved)
+    {
+        using ISnapshotSink sink = _store.BeginRestore();
+        Array.ForEach([.. saved.Chunk(11)], piece => sink.Write(piece));
+        sink.Verify();
+        sink.Commit();
+    }
+
+    private AppliedEntry Entry(byte[] payload, int second) =>
+        new(new(++_index), default, new((long)_index * 100), default, payload) { ClusterTime = TimeSpan.FromSeconds(second) };
+
+    private VariableAnswer Apply(VariableCommand command, int second = 0)
+    {
+        byte[] payload = Json.ToBytes(command);
+        _store.ValidateCommand(payload);
+        ArrayBufferWriter<byte> answer = new();
+        _store.Apply(Entry(payload, second), answer);
+        return Json.Read<VariableAnswer>(answer.WrittenMemory);
+    }
+
+    private FoundVariables Query(VariableQuery query)
+    {
+        ArrayBufferWriter<byte> answer = new();
+        byte[] bytes = Json.ToBytes(query);
+        (_store.BeginQuery(bytes) ?? (result => _store.Query(bytes, result)))(answer);
+        return Json.Read<FoundVariables>(answer.WrittenMemory);
+    }
+}
