@@ -41,7 +41,10 @@ internal sealed class OperatorClient : IDisposable
     }
 
     /// <summary>The address of the server: scheme, host and port, possibly with a path, without a slash at the end.</summary>
-    public string Address { get; }
+    public string Address { get; private set; }
+
+    /// <summary>Sends all further requests to another port of the same host.</summary>
+    public void MoveTo(int port) => Address = new UriBuilder(Address) { Port = port }.Uri.AbsoluteUri.TrimEnd('/');
 
     /// <summary>Sends a parameter with every request, unless its value is <see langword="null"/>.</summary>
     public void AddParameter(string name, string? value)
@@ -136,6 +139,32 @@ internal sealed class OperatorClient : IDisposable
             reply => reply.Content.ReadAsStringAsync(cancellation),
             cancellation);
 
+    /// <summary>Returns whatever comes of a request within a time, for callers that repeat it or expect an error.</summary>
+    public async Task<ApiReply> ExchangeAsync(
+        HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation)
+    {
+        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limited.CancelAfter(limit);
+        try
+        {
+            using HttpRequestMessage request = new(method, Locate(path));
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+            using HttpResponseMessage reply = await _client.SendAsync(request, limited.Token);
+            string answer = await reply.Content.ReadAsStringAsync(limited.Token);
+            return new((int)reply.StatusCode, Unexpected(reply, answer), answer, reply.Headers);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return new(ApiReply.Lost, $"{Address} did not answer within {limit.TotalSeconds} seconds{_advice}");
+        }
+        catch (HttpRequestException e)
+        {
+            bool isUnsent = e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+                or HttpRequestError.SecureConnectionError;
+            return new(isUnsent ? ApiReply.NotSent : ApiReply.Lost, WhyNoAnswer(e, cancellation)!);
+        }
+    }
+
     /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
     public static bool HasFrames(HttpResponseMessage reply) =>
         reply.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
@@ -194,8 +223,7 @@ internal sealed class OperatorClient : IDisposable
             }
 
             string answer = await reply.Content.ReadAsStringAsync(cancellation);
-            throw UsageException.Whole(
-                $"{failure}Unexpected response code: {(int)reply.StatusCode} ({Quote(answer)}){AdviceFor(reply, answer)}");
+            throw UsageException.Whole(failure + Unexpected(reply, answer));
         }
         catch (Exception e) when (WhyNoAnswer(e, cancellation) is { } reason)
         {
@@ -263,6 +291,9 @@ internal sealed class OperatorClient : IDisposable
 
     private UsageException OtherAnswer(string failure, string reason) =>
         UsageException.Whole($"{failure}{Address} did not respond like a RaftSim server: {reason}");
+
+    private string Unexpected(HttpResponseMessage reply, string body) =>
+        $"Unexpected response code: {(int)reply.StatusCode} ({Quote(body)}){AdviceFor(reply, body)}";
 
     private string? WhyNoAnswer(Exception failure, CancellationToken cancellation) => failure switch
     {
