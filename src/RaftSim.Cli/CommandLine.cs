@@ -15,9 +15,10 @@ public static class CommandLine
 {
     private const string Description =
         "Real Raft servers with an autopilot and the Nomad operator API.\n\n"
-        + "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of "
-        + "the section RaftSim in appsettings.json in the current folder (ElectionTimeout). An option overrides the variable, "
-        + "which overrides the file. Durations use Go's format: 200ms, 10s, 1m30s.";
+        + "Examples:\n"
+        + "  raftsim cluster\n"
+        + "  raftsim server members\n"
+        + "  raftsim help cluster";
 
     /// <summary>
     /// Runs one command. Returns 0 if the command succeeded, or if an interruption is its normal end; returns 1 if it
@@ -77,10 +78,14 @@ public static class CommandLine
             TlsCommand.Create(terminal),
             CompletionCommand.Create(terminal),
         };
-        GroupedHelp help = new();
+        GroupedHelp help = new(terminal);
+        root.Add(HelpCommand.Create(root, help));
+        root.Add(new Command("version", "Prints the version of this program.") { Action = new VersionLine() });
         root.Options.OfType<HelpOption>().Single().Action = help;
         help.ShowForGroups(root);
-        root.Options.OfType<VersionOption>().Single().Action = new VersionLine();
+        VersionOption version = root.Options.OfType<VersionOption>().Single();
+        version.Action = new VersionLine();
+        version.Aliases.Add("-v");
         SuggestDirective suggest = root.Directives.OfType<SuggestDirective>().Single();
         suggest.Action = new Suggestions(root, suggest);
         return root;

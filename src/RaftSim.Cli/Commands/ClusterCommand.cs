@@ -20,7 +20,9 @@ internal static class ClusterCommand
             + "In a terminal, keys kill, start, pause and cut off servers, add one, and transfer leadership. A digit selects a "
             + "server, and the last line lists the keys that act on it.\n\n"
             + "Examples:\n"
-            + "  raftsim cluster --servers 5\n"
+            + "  raftsim cluster --servers 5 --data-dir five\n"
+            + "  raftsim cluster --tls --acl\n"
+            + "  raftsim cluster --engine dotnext --data-dir other\n"
             + "  raftsim cluster --ephemeral --base-port 0");
         SettingOptions options = new(command, KnownSettings.OfCluster);
         command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, new Reload(terminal)));

@@ -116,7 +116,8 @@ public static class SimulateCommand
         Command command = new("simulate", "Runs a cluster in virtual time, with faults, from a seed.\n\n"
             + "Examples:\n"
             + "  raftsim simulate --seed 42 --html run.html\n"
-            + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition")
+            + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition\n"
+            + "  raftsim simulate --seed 7 --duration 10m --shrink failure")
         {
             _seed, _seeds, _servers, _zones, _duration, _faults, _trace, _html, _scenario, _shrink, _twice, _require, _hashes,
             _shard, _results, MergeCommand.Create(terminal),

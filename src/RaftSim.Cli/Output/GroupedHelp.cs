@@ -5,10 +5,15 @@ using RaftSim.Cli.Syntax;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Prints help that shows settings under their group titles, each with its default.</summary>
-internal sealed class GroupedHelp : SynchronousCommandLineAction
+/// <summary>Prints help: the usual options first, then the others, with settings under their group titles.</summary>
+internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAction
 {
-    private const int Width = 110;
+    private const string Sources =
+        "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of "
+        + "the section RaftSim in appsettings.json in the current folder (ElectionTimeout). An option overrides the variable, "
+        + "which overrides the file. Durations use Go's format: 200ms, 10s, 1m30s.";
+
+    private int Width => Math.Clamp(terminal.Display?.Profile.Width ?? int.MaxValue, 80, 110);
 
     /// <summary>Makes each command that only groups other commands show its help when it is run.</summary>
     public void ShowForGroups(Command command)
@@ -27,8 +32,20 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
     /// <inheritdoc/>
     public override int Invoke(ParseResult parseResult)
     {
-        TextWriter output = parseResult.InvocationConfiguration.Output;
-        Command command = parseResult.CommandResult.Command;
+        Print(parseResult.InvocationConfiguration.Output, parseResult.CommandResult.Command);
+        return 0;
+    }
+
+    /// <summary>Prints a description with all its options.</summary>
+    public void PrintTopic(TextWriter output, Command topic)
+    {
+        WriteWrapped(output, topic.Description ?? "", 0);
+        WriteSection(output, "Options", topic.Options.Select(Row));
+    }
+
+    /// <summary>Prints the help of a command.</summary>
+    public void Print(TextWriter output, Command command)
+    {
         WriteWrapped(output, command.Description ?? "", 0);
         output.WriteLine();
         output.WriteLine(
@@ -40,14 +57,36 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
         WriteSection(
             output, "Commands",
             command.Subcommands.Where(sub => !sub.Hidden).Select(sub => (sub.Name, SummaryOf(sub))));
-        IReadOnlyList<Setting> settings = SettingsOf(command);
-        foreach (IGrouping<string, Setting> group in settings.GroupBy(setting => setting.Group, StringComparer.Ordinal))
+        WriteOptions(output, HelpOptions.Of(command), SettingsOf(command));
+    }
+
+    private void WriteOptions(TextWriter output, HelpOptions options, IReadOnlyList<Setting> settings)
+    {
+        WriteSection(output, options.Rare.Count > 0 ? "Usual options" : "Options", options.Usual.Select(RowOf));
+        foreach (IGrouping<string, Option> group in options.Rare.GroupBy(
+            option => SettingOf(option)?.Group ?? "More options", StringComparer.Ordinal))
         {
-            WriteSection(output, group.Key, group.Select(Row));
+            WriteSection(output, group.Key, group.Select(RowOf));
         }
 
-        WriteSection(output, settings.Count > 0 ? "Other" : "Options", OtherOptions(command, settings));
-        return 0;
+        if (options.Connection.Count > 0)
+        {
+            output.WriteLine();
+            output.WriteLine($"TLS, region and colour (see raftsim help {Commands.HelpCommand.ConnectionTopic}):");
+            output.Write("  ");
+            WriteWrapped(output, string.Join(", ", options.Connection.Select(static option => option.Name)), 2);
+        }
+
+        if (settings.Count > 0)
+        {
+            output.WriteLine();
+            WriteWrapped(output, Sources, 0);
+        }
+
+        Setting? SettingOf(Option option) =>
+            settings.FirstOrDefault(setting => string.Equals(setting.Option, option.Name, StringComparison.Ordinal));
+
+        (string, string) RowOf(Option option) => SettingOf(option) is { } setting ? Row(setting) : Row(option);
     }
 
     private static IReadOnlyList<Setting> SettingsOf(Command command) => command.Name switch
@@ -61,22 +100,8 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
         $"{setting.Option} {(setting.IsFlag ? "[true|false]" : setting.Value)}",
         setting.Description + (string.IsNullOrEmpty(setting.Default) ? "" : $" [default: {setting.Default}]"));
 
-    private static IEnumerable<(string, string)> OtherOptions(Command command, IReadOnlyList<Setting> settings)
-    {
-        foreach (Option option in command.Options)
-        {
-            if (!option.Hidden && !settings.Any(setting => string.Equals(setting.Option, option.Name, StringComparison.Ordinal)))
-            {
-                string value = option.Arity.MinimumNumberOfValues > 0 ? $" {option.HelpName ?? "VALUE"}" : "";
-                yield return (option.Name + value, option.Description ?? "");
-            }
-        }
-
-        if (command is not RootCommand)
-        {
-            yield return ("--help", "Show help and usage information");
-        }
-    }
+    private static (string, string) Row(Option option) => (
+        option.Name + (option.Arity.MinimumNumberOfValues > 0 ? $" {option.HelpName ?? "VALUE"}" : ""), option.Description ?? "");
 
     private static string PlaceOfCommand(Command command) => command switch
     {
@@ -93,10 +118,11 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
         return argument.Arity.MinimumNumberOfValues > 0 ? $" {name}" : $" [{name}]";
     }
 
-    // Text after an empty line, such as details and examples, appears only in the command's own help.
-    private static string SummaryOf(Command command) => (command.Description ?? "").Split("\n\n")[0];
+    // All but the first sentence appears only in the command's own help.
+    private static string SummaryOf(Command command) =>
+        (command.Description ?? "").Split(["\n\n", ". "], StringSplitOptions.None)[0].TrimEnd('.') + ".";
 
-    private static void WriteSection(TextWriter output, string title, IEnumerable<(string Name, string Text)> rows)
+    private void WriteSection(TextWriter output, string title, IEnumerable<(string Name, string Text)> rows)
     {
         List<(string Name, string Text)> all = [.. rows];
         if (all.Count == 0)
@@ -123,7 +149,7 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
     }
 
     // The first line starts at the cursor; the other lines are indented.
-    private static void WriteWrapped(TextWriter output, string text, int indent)
+    private void WriteWrapped(TextWriter output, string text, int indent)
     {
         foreach (string paragraph in text.Split('\n'))
         {
@@ -134,23 +160,8 @@ internal sealed class GroupedHelp : SynchronousCommandLineAction
                 continue;
             }
 
-            int column = indent;
-            foreach (string word in Words(paragraph))
-            {
-                bool isFirst = column == indent;
-                if (!isFirst && column + 1 + word.Length > Width)
-                {
-                    output.WriteLine();
-                    output.Write(new string(' ', indent));
-                    column = indent;
-                    isFirst = true;
-                }
-
-                output.Write(isFirst ? word : " " + word);
-                column += word.Length + (isFirst ? 0 : 1);
-            }
-
-            output.WriteLine();
+            output.WriteLine(string.Join(
+                output.NewLine + new string(' ', indent), Paragraph.Wrap(Words(paragraph), Width - indent)));
         }
     }
 }

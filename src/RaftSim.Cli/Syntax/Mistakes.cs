@@ -54,6 +54,11 @@ internal static class Mistakes
             .FirstOrDefault();
     }
 
+    /// <summary>Finds a similar subcommand, or else a command of this name that belongs to another one.</summary>
+    public static string? NearestCommand(string typed, Command command) => Nearest(typed, command.Subcommands.Select(NameOf))
+        ?? Below(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
+            .Select(PathOf).FirstOrDefault();
+
     // The parser passes an unknown option on as a name or a file, if the command takes any. After -- it is one.
     private static string? UnknownIn(ParseResult parsed)
     {
@@ -72,11 +77,9 @@ internal static class Mistakes
             return Nearest(typed.Split('=')[0], options);
         }
 
-        // The user may have typed a command that belongs to another one, or an option without its dashes.
-        return Nearest(typed, command.Subcommands.Select(NameOf))
-            ?? Below(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
-                .Select(PathOf).FirstOrDefault()
-            ?? options.FirstOrDefault(name => string.Equals(name, "--" + typed, StringComparison.Ordinal));
+        // The user may have typed an option without its dashes.
+        return options.FirstOrDefault(name => string.Equals(name, "--" + typed, StringComparison.Ordinal))
+            ?? NearestCommand(typed, command);
     }
 
     // The beginning of a name, or one of its words, counts as a closer match than a different spelling.

@@ -20,7 +20,7 @@ public sealed class MistakeTests : IDisposable
     [InlineData("cluster --port 1", "--port", "--base-port")]
     [InlineData("members", "members", "raftsim server members")]
     [InlineData("simulate seed 1", "seed", "--seed")]
-    [InlineData("help", "help", "--help")]
+    [InlineData("operator help", "help", "--help")]
     public async Task A_typo_gets_the_closest_match_as_a_suggestion(string command, string word, string meant)
     {
         Assert.Equal(

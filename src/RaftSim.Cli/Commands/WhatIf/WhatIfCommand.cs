@@ -22,6 +22,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             + "Ctrl+C prints the answer of the runs so far.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"
+            + "  raftsim what-if --kill leader --restart-after 30s\n"
+            + "  raftsim what-if --list\n"
             + "  raftsim what-if lose-two-servers --product nomad\n"
             + "  raftsim what-if --from http://127.0.0.1:4646 --stop leader\n"
             + "  raftsim what-if --from http://127.0.0.1:4646 --html check-up.html")
