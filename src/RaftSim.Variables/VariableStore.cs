@@ -10,20 +10,18 @@ namespace RaftSim.Variables;
 /// </summary>
 public sealed class VariableStore : IStateMachine
 {
-    private const int Version = 1;
-
     private VariableTable _table = VariableTable.Empty;
 
     private static RaftSerializer Json => VariableJson.Serializer;
 
     string IStateMachine.SnapshotName => "variables";
 
-    int IStateMachine.CodeVersion => Version;
+    int IStateMachine.CodeVersion => 1;
+
+    // Earlier releases of raftsim had no state machine.
+    bool IStateMachine.IsAddedLater => true;
 
     TimeSpan? IStateMachine.WakeAt => _table.Locked.Min?.Lock!.EndsAt();
-
-    // A server without a state machine has version 0, so no command is accepted while one is a member.
-    int IStateMachine.RequiredVersion(ReadOnlyMemory<byte> command) => Version;
 
     void IStateMachine.ValidateCommand(ReadOnlyMemory<byte> command)
     {

@@ -5,6 +5,7 @@ using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Http.Lab;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands;
 
@@ -40,6 +41,7 @@ internal sealed class ClusterRun : IAsyncDisposable
             DataFolder = Folder,
             Bind = i => IPEndPoint.Parse(i < _layout.Count ? _layout.Raft[i] : PlaceOf(i).Raft),
             Configure = Configure,
+            StateMachine = static _ => new VariableStore(),
             Loggers = loggers,
         });
         Lab = new ClusterLab(Cluster, HttpOf, AddAsync, Acted);

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands;
 
@@ -46,7 +47,7 @@ internal static class ServerCommand
         options.Certificates = certificates;
         IPEndPoint http = ServerSettings.EndPoint(values, KnownSettings.Http);
         using IDisposable? export = MetricsExport.Start(values, terminal);
-        await using ServerHost server = new(options, loggers: loggers);
+        await using ServerHost server = new(options, new VariableStore(), loggers: loggers);
         EventLines events = new(terminal);
         using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, server.Status, raised));
         AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());

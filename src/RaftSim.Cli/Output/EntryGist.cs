@@ -1,7 +1,9 @@
 using System.Globalization;
+using System.Text.Json;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Variables;
 using RaftSim.Wire;
 
 namespace RaftSim.Cli.Output;
@@ -40,10 +42,10 @@ internal static class EntryGist
     {
         string what = command switch
         {
-            UserCommand user => $"user command of {Number((ulong)user.Payload.Length)} bytes",
+            UserCommand user => Of(user, user.Payload),
             TickCommand tick => $"cluster time {tick.Clock.Rounded()}",
             SkipCommand skip => $"skips {skip.Skip.What}",
-            SessionCommand session => Of(session.Use, session.Payload.Length),
+            SessionCommand session => Of(session.Use, Of(session, session.Payload)),
             WriteRecordsCommand write => $"writes {string.Join(", ", write.Writes.Select(static one => one.Name))}",
             RestoreCommand restore => Of(restore.Step, restore.Payload.Length),
             InitializeAutopilotCommand initialize => $"initial autopilot settings: {Line(initialize.Config)}",
@@ -55,11 +57,37 @@ internal static class EntryGist
         return $"{what}; by {command.Id.Origin} at {TextOf(command.Time)}";
     }
 
-    private static string Of(SessionUse use, int bytes) => use.Verb switch
+    // Values and the ids of locks are secrets.
+    private static string Of(ClusterCommand command, ReadOnlyMemory<byte> payload) =>
+        (command.RequiredVersion > 0 ? AsVariableCommand(payload) : null) switch
+        {
+            SetVariable set => $"writes variable {set.Path}{Condition(set.Cas)}",
+            DeleteVariable delete => $"deletes variable {delete.Path}{Condition(delete.Cas)}",
+            AcquireLock acquire => $"locks variable {acquire.Path} with a TTL of {acquire.Terms.Ttl}",
+            RenewLock renew => $"renews the lock of variable {renew.Path}",
+            ReleaseLock release => $"releases the lock of variable {release.Path}",
+            _ => $"user command of {Number((ulong)payload.Length)} bytes",
+        };
+
+    // The folder may be that of any program.
+    private static VariableCommand? AsVariableCommand(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return VariableJson.Serializer.Read<VariableCommand>(payload);
+        }
+        catch (Exception e) when (e is JsonException or NotSupportedException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static string Condition(ulong? cas) => cas is { } index ? $" if its ModifyIndex is {Number(index)}" : "";
+
+    private static string Of(SessionUse use, string command) => use.Verb switch
     {
         SessionVerb.Open => $"opens a session for {use.Lifetime}",
-        SessionVerb.Propose =>
-            $"user command of {Number((ulong)bytes)} bytes, number {Number(use.Target.Number)} of session {use.Target.Session}",
+        SessionVerb.Propose => $"{command}, number {Number(use.Target.Number)} of session {use.Target.Session}",
         SessionVerb.Keep => $"renews session {use.Target.Session}",
         _ => $"closes session {use.Target.Session}",
     };

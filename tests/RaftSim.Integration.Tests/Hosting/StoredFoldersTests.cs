@@ -3,6 +3,7 @@ using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -134,6 +135,6 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
             options.Peers.Add(new ListedPeer($"s{i + 1}", new ServerAddress(_addresses[i])));
         }
 
-        return new ServerHost(options);
+        return new ServerHost(options, new VariableStore());
     }
 }

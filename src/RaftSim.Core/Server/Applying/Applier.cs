@@ -257,6 +257,7 @@ internal sealed class Applier
 
         if (effect == CommandEffect.ForStateMachine)
         {
+            ReportIfIgnored(forStateMachine);
             HandOver(forStateMachine, pending);
             if (command is RestoreCommand step)
             {
@@ -283,6 +284,17 @@ internal sealed class Applier
                 CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
                 _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
             });
+        }
+    }
+
+    // The folder may be that of another program.
+    private void ReportIfIgnored(in AppliedEntry entry)
+    {
+        if (entry.IsForAnyVersion && _self.Machine is { IsAddedLater: true } added && SessionMachine.IsForMachine(entry, default))
+        {
+            _events.RefuseOnce(EventAction.None, ReasonCode.CommandRefused,
+                $"the log has commands that are not for {added.SnapshotName}: they are ignored, as by a server without a state "
+                + "machine, and the next snapshot drops them", default);
         }
     }
 

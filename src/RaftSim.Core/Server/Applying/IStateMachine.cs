@@ -37,6 +37,14 @@ public interface IStateMachine
     int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
     /// <summary>
+    /// Whether earlier versions of the program had no state machine; a constant. Their folders and archives then open with the
+    /// state of a new instance, and every command requires at least <see cref="CodeVersion"/> 1. Until the first one, the
+    /// cluster stays one without a state machine, in which old and new servers can run side by side. Never switch it on for a
+    /// state machine that is in use: its commands in the log would be ignored. Default: no.
+    /// </summary>
+    bool IsAddedLater => false;
+
+    /// <summary>
     /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as
     /// the end of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>

@@ -14,6 +14,7 @@ public sealed class SessionMachine(IStateMachine machine)
     private readonly SessionTable _sessions = new();
     private readonly ArrayBufferWriter<byte> _result = new();
     private readonly EventCollector _events = new();
+    private readonly AddedMachine? _added = machine is { IsAddedLater: true } ? new(machine) : null;
 
     // An operator's restore through the log, and why this state machine cannot accept it.
     private SessionSink? _restoring;
@@ -32,7 +33,10 @@ public sealed class SessionMachine(IStateMachine machine)
     public int SessionCount => _sessions.Count;
 
     /// <summary>When the state machine wants to be woken. It is asked once after each change: that may be costly.</summary>
-    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, Inner.WakeAt)).Time;
+    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, InUse.WakeAt)).Time;
+
+    /// <summary>The state machine whose snapshots are taken: none, while one that was added has not been used.</summary>
+    internal IStateMachine InUse => _added is { IsUsed: false } ? new NoStateMachine() : Inner;
 
     /// <summary>The time for which the last entry called Wake, until that entry has got past the call.</summary>
     internal TimeSpan? WakingAt { get; private set; }
@@ -87,8 +91,9 @@ public sealed class SessionMachine(IStateMachine machine)
         WakingAt = null;
         _result.ResetWrittenCount();
         ApplyOutcome outcome = Skip.OmitsCommand(entry) ? ApplyOutcome.Skipped : ApplyOutcome.Applied;
-        if (outcome == ApplyOutcome.Applied)
+        if (outcome == ApplyOutcome.Applied && (_added is null || !entry.IsForAnyVersion))
         {
+            _added?.IsUsed = true;
             Inner.Apply(shown, _result);
             NoteChange();
         }
@@ -109,7 +114,7 @@ public sealed class SessionMachine(IStateMachine machine)
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
     /// </summary>
     public ISnapshotSource? Capture() =>
-        (Inner is IDiskStateMachine disk ? disk.Capture() : Inner.Capture()) is { } source
+        (Inner is IDiskStateMachine disk ? disk.Capture() : InUse.Capture()) is { } source
             ? new SessionSource(_sessions.Capture(), source)
             : null;
 
@@ -143,8 +148,10 @@ public sealed class SessionMachine(IStateMachine machine)
         Inner.Restored(op.Checkpoint?.ShownIndex ?? op.Through, op.Reason);
     }
 
-    private SessionSink BeginRestore(SessionTable? sessions) =>
-        new(sessions, Inner is IDiskStateMachine disk ? disk.BeginRestore() : Inner.BeginRestore(), NoteChange);
+    private SessionSink BeginRestore(SessionTable? sessions) => new(
+        sessions,
+        Inner is IDiskStateMachine disk ? disk.BeginRestore() : _added?.BeginRestore() ?? Inner.BeginRestore(),
+        NoteChange);
 
     // Client sessions stay as they are. They refer to entries of the current log, so a repeated command is still not
     // applied twice.
@@ -156,7 +163,8 @@ public sealed class SessionMachine(IStateMachine machine)
                 TakeRestore()?.Dispose();
                 _restoring = BeginRestore(null);
                 string name = Encoding.UTF8.GetString(entry.Payload.Span);
-                if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal))
+                if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal)
+                    && (_added is null || name is not NoStateMachine.Name))
                 {
                     return new ApplyResult(
                         entry.Index,

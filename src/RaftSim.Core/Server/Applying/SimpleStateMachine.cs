@@ -44,6 +44,9 @@ public abstract class SimpleStateMachine : IStateMachine
     public virtual int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
     /// <inheritdoc/>
+    public virtual bool IsAddedLater => false;
+
+    /// <inheritdoc/>
     public virtual TimeSpan? WakeAt => null;
 
     /// <inheritdoc/>

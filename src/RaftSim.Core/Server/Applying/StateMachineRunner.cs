@@ -234,7 +234,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 }
 
                 _copies.Add(op.Number, new WholeReads(copy));
-                return new SnapshotOpResult(op.Kind) { Name = machine.Inner.SnapshotName };
+                return new SnapshotOpResult(op.Kind) { Name = machine.InUse.SnapshotName };
             case SnapshotOpKind.BeginRestore:
                 TakeSink()?.Dispose();
                 _sink = machine.BeginRestore();

@@ -40,7 +40,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         try
         {
             machine.ValidateCommand(propose.Payload);
-            int required = machine.RequiredVersion(propose.Payload);
+            int required = Math.Max(machine.RequiredVersion(propose.Payload), machine.IsAddedLater ? 1 : 0);
             request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
             return null;
         }
@@ -73,6 +73,18 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
 
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };
 
+    private ErrorReply Refusal(ServerRequest request, int required, string server, int? version)
+    {
+        string unknown = $"the version of {server} is not known: start it or remove it first";
+        if (self.Machine is { IsAddedLater: true } added && LowestAdmitted == 0 && version is null or 0)
+        {
+            return AddedMachine.Refusal(added, version is null ? unknown : $"upgrade {server} first");
+        }
+
+        return Refusal($"the {(request is ProposeRequest ? "command" : "saved state")} requires version {required} of the state "
+            + $"machine, but {(version is null ? unknown : $"{server} has version {version}: upgrade it first")}");
+    }
+
     private ErrorReply? ObjectionToVersion(PendingRequest pending, int required)
     {
         foreach ((CommandId command, ErrorReply earlier) in _refused)
@@ -94,8 +106,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             return null;
         }
 
-        string what = pending.Request is ProposeRequest ? "command" : "saved state";
-        ErrorReply refusal = Refusal($"the {what} requires version {required} of the state machine, but {obstacle}");
+        ErrorReply refusal = Refusal(pending.Request, required, members.Display(obstacle.Server), obstacle.Version);
         if (pending is { Request.IsRepeatable: true, ForwardedBy: not null })
         {
             _refused.Enqueue((pending.Command, refusal));
@@ -108,19 +119,14 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         return refusal;
     }
 
-    private string? FirstWithout(int required)
+    private (ServerId Server, int? Version)? FirstWithout(int required)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             int? version = server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion;
-            if (version is null)
+            if (version is null || version < required)
             {
-                return $"the version of {members.Display(server.Id)} is not known: start it or remove it first";
-            }
-
-            if (version < required)
-            {
-                return $"{members.Display(server.Id)} has version {version}: upgrade it first";
+                return (server.Id, version);
             }
         }
 

@@ -24,7 +24,7 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
         TimeSpan? wakeAt;
         try
         {
-            wakeAt = self.Machine?.WakeAt;
+            wakeAt = self.Machine is { IsAddedLater: false } machine ? machine.WakeAt : null;
         }
         catch (Exception)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -76,19 +77,37 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     }
 
     /// <summary>Refuses a request that an older leader would not answer at all.</summary>
-    public ErrorReply? ObjectionForLeader(ServerRequest request) =>
-        request.Level > 0 && members.FindLeader(self.Raft.Leader)?.Announcement is { } announcement
-        && announcement.CommandLevel < request.Level
-            ? TooOld(self.Raft.Leader, announcement, request)
-            : null;
+    public ErrorReply? ObjectionForLeader(ServerRequest request)
+    {
+        bool isForAdded = IsForAddedMachine(request);
+        if ((request.Level == 0 && !isForAdded) || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
+        {
+            return null;
+        }
+
+        // A query needs only a read index, if the leader has those.
+        if (isForAdded && announcement.CodeVersion == 0
+            && (request is not QueryRequest || announcement.CommandLevel < ClusterCommand.ClockLevel))
+        {
+            return AddedMachine.Refusal(self.Machine!, $"upgrade {members.Display(self.Raft.Leader)} first");
+        }
+
+        return announcement.CommandLevel < request.Level ? TooOld(self.Raft.Leader, announcement, request) : null;
+    }
 
     /// <summary>
     /// Whether a request must wait until the leader's release is known. An older one would overlook the version that a command
     /// requires or the size of a restore, and append the command.
     /// </summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
-        request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
+        (request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
+            || IsForAddedMachine(request))
         && members.FindLeader(self.Raft.Leader)?.Announcement is null;
+
+    private bool IsForAddedMachine(ServerRequest request) => self.Machine is { IsAddedLater: true } added
+        && (request is ProposeRequest or QueryRequest
+            || (request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin
+                && begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(added.SnapshotName))));
 
     private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
     {

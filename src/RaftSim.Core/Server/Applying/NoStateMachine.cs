@@ -1,11 +1,16 @@
 using System.Buffers;
-using RaftSim.Server;
 
-namespace RaftSim.Runtime;
+namespace RaftSim.Server;
 
-/// <summary>Takes the place of a missing state machine; commands change nothing.</summary>
-internal sealed class NoStateMachine : IStateMachine
+/// <summary>
+/// What a server without a state machine runs: commands change nothing, and snapshots are empty. Name it to simulate the upgrade
+/// to a state machine that <see cref="IStateMachine.IsAddedLater"/>.
+/// </summary>
+public sealed class NoStateMachine : IStateMachine
 {
+    /// <summary>The name of an empty state in archives.</summary>
+    internal const string Name = "no state machine";
+
     /// <inheritdoc/>
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) { }
 
@@ -14,7 +19,7 @@ internal sealed class NoStateMachine : IStateMachine
         throw new NotSupportedException("this server has no state machine");
 
     /// <inheritdoc/>
-    public string SnapshotName => "no state machine";
+    public string SnapshotName => Name;
 
     /// <inheritdoc/>
     public ISnapshotSource Capture() => new Nothing();

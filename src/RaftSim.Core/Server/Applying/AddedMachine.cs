@@ -1,0 +1,96 @@
+using System.Buffers;
+
+namespace RaftSim.Server;
+
+// What could break, and why it does not:
+// 1. Replicas differ while some have no state machine. Until a command has required a version, the state machine gets no command,
+//    is never woken, and has an empty snapshot. Every command that it gets requires a version, which CommandGate guards.
+// 2. Servers disagree on whether it is in use. That follows from the log and the snapshot alone, and is never taken back.
+// 3. A server returns to a release that knows no versions, ignores the commands, and passes on an empty state. It stops at the
+//    tick before the first command (Proposer), and at any later snapshot, because that has a state.
+
+/// <summary>
+/// Makes a state machine that <see cref="IStateMachine.IsAddedLater"/> behave like <see cref="NoStateMachine"/> until the cluster
+/// has used it.
+/// </summary>
+internal sealed class AddedMachine
+{
+    private readonly IStateMachine _machine;
+
+    // The state that an empty snapshot stands for.
+    private readonly ReadOnlyMemory<byte> _initial;
+
+    /// <summary>Throws <see cref="ArgumentException"/> if the state machine cannot be added.</summary>
+    /// <param name="machine">A new state machine.</param>
+    public AddedMachine(IStateMachine machine)
+    {
+        _machine = machine;
+        string? problem = machine is IDiskStateMachine ? "must keep its state in memory"
+            : machine.CodeVersion < 1 ? $"must have a {nameof(machine.CodeVersion)} of at least 1"
+            : null;
+        using ISnapshotSource? source = problem is null ? machine.Capture() : null;
+        _initial = source is not null
+            ? ReadAll(source)
+            : throw new ArgumentException(
+                $"{machine.GetType().Name} has {nameof(machine.IsAddedLater)}, so it {problem ?? "must support snapshots"}",
+                nameof(machine));
+    }
+
+    /// <summary>Whether the state machine has got a command or a state.</summary>
+    public bool IsUsed { get; set; }
+
+    /// <summary>Returns the refusal of a request for the state machine, while a server may lack it.</summary>
+    /// <param name="machine">The state machine.</param>
+    /// <param name="remedy">What an operator must do.</param>
+    public static ErrorReply Refusal(IStateMachine machine, string remedy) => new(
+        ServerErrorKind.Refused, $"{machine.SnapshotName} cannot be used until every server has this state machine: {remedy}")
+    {
+        Reason = ReasonCode.CommandRefused,
+    };
+
+    /// <summary>Begins a restore that also accepts an empty snapshot.</summary>
+    public ISnapshotSink BeginRestore() => new Sink(this, _machine.BeginRestore());
+
+    private static ReadOnlyMemory<byte> ReadAll(ISnapshotSource source)
+    {
+        ArrayBufferWriter<byte> state = new();
+        while (source.Read(state.GetSpan(WholeReads.ItemBytesMax)) is > 0 and int read)
+        {
+            state.Advance(read);
+        }
+
+        return state.WrittenMemory;
+    }
+
+    private sealed class Sink(AddedMachine added, ISnapshotSink inner) : ISnapshotSink
+    {
+        private bool _hasState;
+        private bool _isWritten;
+
+        public void Write(ReadOnlySpan<byte> bytes)
+        {
+            _hasState = _isWritten = true;
+            inner.Write(bytes);
+        }
+
+        public void Verify()
+        {
+            if (!_isWritten)
+            {
+                _isWritten = true;
+                inner.Write(added._initial.Span);
+            }
+
+            inner.Verify();
+        }
+
+        // SessionSink verifies before it commits.
+        public void Commit()
+        {
+            inner.Commit();
+            added.IsUsed |= _hasState;
+        }
+
+        public void Dispose() => inner.Dispose();
+    }
+}
