@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Completions;
 using System.CommandLine.Help;
 using RaftSim.Cli.Commands;
+using RaftSim.Cli.Commands.Acl;
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Completion;
 using RaftSim.Cli.Output;
@@ -75,6 +76,7 @@ public static class CommandLine
             StorageCommand.Create(terminal),
             AutopilotCommand.Create(terminal),
             OperatorCommand.Create(terminal),
+            AclCommand.Create(terminal),
             TlsCommand.Create(terminal),
             CompletionCommand.Create(terminal),
         };
@@ -94,7 +96,8 @@ public static class CommandLine
     /// <summary>Returns an error as one plain line. A long one loses its middle, because the rule is at its end.</summary>
     internal static string LineOf(string error)
     {
-        string line = PlainText.Cell(Secrets.Hide(error).ReplaceLineEndings(" "));
+        // Nomad lists several causes on indented lines.
+        string line = PlainText.Cell(Secrets.Hide(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
         return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
     }
 

@@ -128,7 +128,7 @@ public static class KnownSettings
 
     /// <summary>Whether requests need a token.</summary>
     public static Setting Acl { get; } = new("acl", General, "",
-        "Whether the HTTP API requires tokens. The first one comes from /v1/acl/bootstrap or --acl-file", "false");
+        "Whether the HTTP API requires tokens. The first one comes from 'raftsim acl bootstrap' or --acl-file", "false");
 
     /// <summary>The file with tokens and policies for a server.</summary>
     public static Setting AclFile { get; } = new("acl-file", General, "FILE",

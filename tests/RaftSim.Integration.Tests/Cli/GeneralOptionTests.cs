@@ -79,6 +79,8 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
             "join" or "force-leave" => "s1",
             "remove-peer" or "transfer-leadership" => "-peer-id=s1",
             "restore" => "old.snap",
+            "apply" => "board old.snap",
+            "info" or "update" or "delete" => "board",
             _ => "",
         };
 

@@ -1,0 +1,62 @@
+using System.CommandLine;
+
+namespace RaftSim.Cli.Commands.Acl;
+
+/// <summary><c>raftsim acl</c>: manages tokens and policies. Its arguments and output are those of Nomad's commands.</summary>
+internal static class AclCommand
+{
+    /// <summary>The reason for refusing anything about roles.</summary>
+    public const string NoRoles = "roles are not supported; give a token its policies with --policy";
+
+    private const string NoLogin = "are not supported; create tokens with raftsim acl token create";
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal) => new(
+        "acl", "Manages the tokens and policies of a running cluster.\n\n"
+            + "The servers must run with --acl. The first command prints a management token; put its secret into NOMAD_TOKEN "
+            + "for the others.\n\n"
+            + "Examples:\n"
+            + "  raftsim acl bootstrap\n"
+            + "  raftsim acl policy apply board board.hcl\n"
+            + "  raftsim acl token create -name board -policy board -ttl 8h")
+    {
+        TokenCommands.Bootstrap(terminal),
+        PolicyCommands.Create(terminal),
+        TokenCommands.Create(terminal),
+        Refused("role", NoRoles),
+        Refused("auth-method", $"auth methods {NoLogin}"),
+        Refused("binding-rule", $"binding rules {NoLogin}"),
+    };
+
+    /// <summary>Gives a command the common options and its action, and returns it.</summary>
+    public static Command Serve(Command command, Terminal terminal, Func<AclCall, Task> action)
+    {
+        ApiOptions.AddTo(command).SetAction(async (parsed, cancellation) =>
+        {
+            using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+            await action(new(client, parsed, ApiOptions.Show(parsed, terminal), cancellation));
+            return 0;
+        });
+        return command;
+    }
+
+    /// <summary>Adds hidden options of Nomad that are refused with a reason, and returns the command.</summary>
+    public static Command Refusing(Command command, string reason, params string[] options)
+    {
+        foreach (string name in options)
+        {
+            Option<string[]> option = new(name) { Hidden = true };
+            option.Validators.Add(result => result.AddError($"{name}: {reason}"));
+            command.Add(option);
+        }
+
+        return command;
+    }
+
+    private static Command Refused(string name, string reason)
+    {
+        Command command = new(name, $"A command of Nomad: {reason}.") { Hidden = true, TreatUnmatchedTokensAsErrors = false };
+        command.SetAction(int (_) => throw new UsageException($"acl {name}: {reason}"));
+        return command;
+    }
+}

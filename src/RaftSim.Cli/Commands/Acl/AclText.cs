@@ -1,0 +1,128 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftSim.Cli.Output;
+
+namespace RaftSim.Cli.Commands.Acl;
+
+/// <summary>Prints tokens and policies in the layouts of Nomad's commands.</summary>
+internal static class AclText
+{
+    private const string None = "<none>";
+    private const string Expiry = "ExpirationTime";
+
+    private static readonly JsonSerializerOptions _line = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions _indented = new(_line) { WriteIndented = true, IndentSize = 4 };
+
+    /// <summary>Prints one token.</summary>
+    public static void Token(AclCall call, JsonObject token)
+    {
+        TextWriter output = call.Terminal.Out;
+        if (call.WantsJson)
+        {
+            output.WriteLine(Pick(
+                token, "ExpirationTTL", "AccessorID", "SecretID", "Name", "Type", "Policies", "Roles", "Global", "CreateTime",
+                Expiry, "CreateIndex", "ModifyIndex").ToJsonString(_line));
+            return;
+        }
+
+        (string, object?)[] common =
+        [
+            ("Accessor ID", token["AccessorID"]), ("Secret ID", token["SecretID"]), ("Name", token["Name"]),
+            ("Type", token["Type"]), ("Global", token["Global"]), ("Create Time", TimeOf(token["CreateTime"])),
+            ("Expiry Time", TimeOf(token[Expiry])), ("Create Index", token["CreateIndex"]),
+            ("Modify Index", token["ModifyIndex"]),
+        ];
+        if (IsManagement(token))
+        {
+            Pairs(output, [.. common, ("Policies", "n/a"), ("Roles", "n/a")]);
+            return;
+        }
+
+        Pairs(output, [.. common, ("Policies", $"[{string.Join(' ', token["Policies"] as JsonArray ?? [])}]")]);
+        output.WriteLine();
+        output.WriteLine("Roles");
+
+        // Only a token of Nomad can have any.
+        string[][] roles =
+            [.. (token["Roles"] as JsonArray ?? []).OfType<JsonObject>().Select(static role => Row(role["ID"], role["Name"]))];
+        Columns.Print(output, "", roles.Length > 0 ? [["ID", "Name"], .. roles] : [[None]]);
+    }
+
+    /// <summary>Prints one policy with its rules.</summary>
+    public static void Policy(AclCall call, JsonObject policy)
+    {
+        TextWriter output = call.Terminal.Out;
+        if (call.WantsJson)
+        {
+            output.WriteLine(
+                Pick(policy, "CreateIndex", "Description", "JobACL", "ModifyIndex", "Name", "Rules").ToJsonString(_indented));
+            return;
+        }
+
+        Members(output, policy, "Name", "Description", "CreateIndex", "ModifyIndex");
+        if (policy["JobACL"] is JsonObject job)
+        {
+            output.WriteLine();
+            output.WriteLine("Associated Workload");
+            Members(output, job, "Namespace", "JobID", "Group", "Task");
+        }
+
+        output.WriteLine();
+        output.WriteLine("Rules");
+        output.WriteLine();
+        output.WriteLine($"{policy["Rules"]}");
+    }
+
+    /// <summary>Prints a list as a table or as JSON.</summary>
+    /// <param name="call">The run of the command.</param>
+    /// <param name="items">The tokens or policies.</param>
+    /// <param name="members">The members of each in JSON.</param>
+    /// <param name="empty">The line in place of a table without rows.</param>
+    /// <param name="titles">The titles of the table.</param>
+    /// <param name="cells">Returns the cells of a row.</param>
+    public static void List(
+        AclCall call, JsonObject[] items, string[] members, string empty, string[] titles, Func<JsonObject, object?[]> cells)
+    {
+        if (call.WantsJson)
+        {
+            call.Terminal.Out.WriteLine(new JsonArray([.. items.Select(item => Pick(item, members))]).ToJsonString(_indented));
+        }
+        else if (items.Length == 0)
+        {
+            call.Terminal.Out.WriteLine(empty);
+        }
+        else
+        {
+            TextTable.Print(call.Terminal, titles, [.. items.Select(item => Row(cells(item)))]);
+        }
+    }
+
+    /// <summary>Whether a token has all rights.</summary>
+    public static bool IsManagement(JsonObject token) => $"{token["Type"]}" is "management";
+
+    // Nomad leaves out an expiry that is not set, but no other member.
+    private static JsonObject Pick(JsonObject item, params string[] members) => new(members
+        .Where(name => name is not Expiry || item[name] is not null)
+        .Select(name => KeyValuePair.Create(name, item[name]?.DeepClone())));
+
+    // The text is rearranged, not parsed, because Nomad's times have more digits than .NET keeps.
+    private static string TimeOf(JsonNode? time) =>
+        $"{time}" is [.. string utc, 'Z'] ? $"{utc.Replace('T', ' ')} +0000 UTC" : $"{time}";
+
+    private static string[] Row(params object?[] cells) => Array.ConvertAll(cells, Cell);
+
+    private static string Cell(object? value) => $"{value}" is { Length: > 0 } text ? text : None;
+
+    private static void Members(TextWriter output, JsonObject item, params string[] names) =>
+        Pairs(output, [.. names.Select(name => (name, item[name]))]);
+
+    private static void Pairs(TextWriter output, (string Name, object? Value)[] pairs)
+    {
+        int width = pairs.Max(static pair => pair.Name.Length);
+        foreach ((string name, object? value) in pairs)
+        {
+            output.WriteLine($"{name.PadRight(width)} = {PlainText.Cell(Cell(value))}");
+        }
+    }
+}
