@@ -20,6 +20,7 @@ before(async () => {
 });
 
 const chosen = page => page.locator("#rows tr.chosen");
+const isWhole = page => page.evaluate(() => view.from <= run.from && view.to >= run.end);
 const isChecked = (page, name) => page.getByRole("checkbox", { name, exact: true }).isChecked();
 
 for (const [name, look] of Object.entries(Looks)) {
@@ -30,7 +31,8 @@ for (const [name, look] of Object.entries(Looks)) {
   }));
 }
 
-test("A run that passes opens at its first fault, without heartbeats", () => withPage(run, Looks.light, async page => {
+test("A run opens whole, at its first fault and without heartbeats", () => withPage(run, Looks.light, async page => {
+  assert.ok(await isWhole(page));
   assert.match(await chosen(page).textContent(), /fault \S+, no\. 1$/);
   assert.equal(await isChecked(page, "heartbeats"), false);
   assert.equal(await isChecked(page, "appends"), true);
@@ -38,10 +40,13 @@ test("A run that passes opens at its first fault, without heartbeats", () => wit
   for (const time of times) assert.match(time, /^\d+(\.\d{1,4})?(µs|ms|s)$/);
 }));
 
-test("A run that fails opens at the violation", () => withPage(failed, Looks.dark, async page => {
+test("A run that fails opens whole, and v zooms in on the violation", () => withPage(failed, Looks.dark, async page => {
   assert.match(await page.locator(".verdict").textContent(), /^FAILED after 5s: scenario: expect voters 5: but there are 3/);
   assert.match(await chosen(page).textContent(), /FAILED scenario/);
+  assert.ok(await isWhole(page));
   await checkAccess(page);
+  await page.keyboard.press("v");
+  assert.equal(await isWhole(page), false);
 }));
 
 test("The cluster's health follows the loss of a server", () => withPage(failed, Looks.light, async page => {

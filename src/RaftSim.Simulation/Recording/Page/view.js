@@ -115,7 +115,8 @@ function writeAddress() {
   }
 }
 
-// #t=1.2s&span=40ms, with the time in the middle; zoom=N instead of a span is N times nearer than the whole run.
+// #t=1.2s&span=40ms, with the time in the middle; zoom=N instead of a span is N times nearer than the whole run. Without a time,
+// the whole run is shown, and the cursor is at the violation or at what happens first.
 function readAddress() {
   const given = new URLSearchParams(location.hash.slice(1));
   const hidden = (given.get("hide") ?? HiddenAtFirst).split(",");
@@ -128,6 +129,7 @@ function readAddress() {
   const middle = readTime(given.get("t") ?? ""), cursor = readTime(given.get("cursor") ?? "");
   if (Number.isNaN(middle)) {
     showViolation();
+    showAll();
   } else {
     const near = parseFloat(given.get("zoom") ?? "");
     const asked = near > 0 ? (run.end - run.from) / near : readTime(given.get("span") ?? "");
