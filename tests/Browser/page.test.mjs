@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, picture, withCluster, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, folder, Looks, picture, until, withCluster, withPage } from "./support.mjs";
 
 const settingsOf = async server => (await fetch(`${server.url}/v1/operator/autopilot/configuration`)).json();
 const open = (server, look, use) => withPage(`${server.url}/ui/`, look, async page => {
@@ -30,6 +30,7 @@ test("The page reports lost servers, without errors or accessibility problems", 
     await says(page, "detail", "s3 has been unhealthy");
     await says(page, "detail", "is marked as failed");
     await checkAccess(page);
+    assert.equal(await page.locator("#table .name").first().textContent(), "s3");
     await picture(page, "page");
     await servers[1].stop();
     await says(page, "headline", "No leader for");
@@ -179,6 +180,64 @@ test("A page in the background holds no connection, and is live again when it is
       assert.equal(await page.textContent("#link"), "live");
     }
   })));
+
+// Shows a state of 25 servers that is made from the real one of a single server. `fail` makes some of them unhealthy.
+async function withMany(server, look, use) {
+  const read = async () => (await fetch(`${server.url}/ui/state`)).json();
+  await until(async () => (await read()).Now.Servers[0]?.Healthy);
+  const { Access, Now } = await read(), [real] = Now.Servers;
+  const Past = { States: [{ Since: Now.Time - 90_000, State: "led", FailureTolerance: 12 }], Events: [] };
+  const Commits = { Span: 10_000, Count: 12_345, Mean: 1.234, Longest: 2_500 };
+  await withPage("about:blank", look, async page => {
+    await page.addInitScript(() => {
+      const state = new ReadableStream({ start: feed => globalThis.feed = feed }).pipeThrough(new TextEncoderStream());
+      const ask = fetch;
+      globalThis.fetch = (path, options) => path === "state" ? new Response(state) : ask(path, options);
+    });
+    await page.goto(`${server.url}/ui/`);
+    await use(page, async (...ill) => {
+      const Servers = Array.from({ length: 25 }, (_, i) => `s${i + 1}`).sort().map(Name => ({
+        ...real, Name, Id: Name === "s1" ? real.Id : Name, Healthy: !ill.includes(Name), Answers: !ill.includes(Name) }));
+      Past.Events = ill.map(name => ({ Time: Now.Time, Kind: "health", Server: name, Text: `${name} is unhealthy: it is slow` }));
+      const message = { Access, Past, Now: { ...Now, Servers, Commits, FailureTolerance: 12 - ill.length } };
+      await page.evaluate(text => globalThis.feed.enqueue(`data: ${text}\n\n`), JSON.stringify(message));
+      await page.waitForFunction(count => document.querySelectorAll("#table .row").length === 26
+        && document.querySelectorAll(".row.ill").length === count, ill.length);
+    });
+  });
+}
+
+test("Of many servers the failing ones come first, but no row moves under the pointer", () => withCluster(1, async ([server]) => {
+  const first = async page => (await page.locator("#table .name").allTextContents()).slice(0, 4).join(" ");
+  await withMany(server, { ...Looks.dark, viewport: { width: 1000, height: 800 } }, async (page, fail) => {
+    await fail();
+    assert.equal(await first(page), "s1 s2 s3 s4");
+    const button = page.getByRole("button", { name: "Remove… s20" });
+    await button.focus();
+    await fail("s20", "s9");
+    assert.equal(await first(page), "s9 s20 s1 s2");
+    assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), "Remove… s20");
+    assert.equal(await page.textContent("#events .text"), "s9 and s20 are unhealthy: they are slow");
+    assert.ok(await page.evaluate(() => [...document.querySelectorAll(".row")].every(one => one.scrollWidth <= one.clientWidth)));
+
+    await button.hover();
+    const { y } = await button.boundingBox();
+    await fail("s20", "s9", "s3", "s4", "s5", "s6", "s7");
+    assert.equal(await first(page), "s9 s20 s1 s2");
+    assert.ok(Math.abs((await button.boundingBox()).y - y) <= 1);
+    await page.mouse.move(0, 0);
+    await page.waitForFunction(() => document.querySelector("#table .name").textContent === "s3");
+  });
+  await withMany(server, Looks.phone, async (page, fail) => {
+    await fail("s20", "s9");
+    await checkAccess(page);
+    await checkWidth(page);
+    assert.deepEqual(await page.locator("#commits dd").allTextContents(), ["1,235", "1.2 ms", "2.5 s"]);
+    assert.match(await page.textContent("#hour-start"), /^1 min \d+ s ago$/);
+    assert.ok(Math.abs(await page.getAttribute("#strip rect", "width") - 3_600) < 1);
+    assert.equal(await page.getByLabel("MinQuorum").getAttribute("id"), "MinQuorum");
+  });
+}));
 
 test("A server's name is shown as text", () => withCluster(1, ([server]) => open(server, Looks.light, async page => {
   await page.getByText("<b>zone</b>", { exact: true }).waitFor();

@@ -28,7 +28,28 @@ const Settings = {
   EnableRedundancyZones: false, DisableUpgradeMigration: false, EnableCustomUpgrades: false,
 };
 
+// Gives the unhealthy servers these reasons in turn. Each has been unhealthy for a second less than the one before.
+function withReasons(state, ...reasons) {
+  state.Servers.filter(server => !server.Healthy)
+    .forEach((server, i) => Object.assign(server, { Reason: reasons[i % reasons.length], Since: 10_000 + i * 1_000 }));
+  return state;
+}
+
+const Failed = "it is marked as failed";
+const late = contact => `last contact ${contact} ago, more than LastContactThreshold 200ms`;
+const many = ill => stateOf("V".repeat(25 - ill) + "v".repeat(ill));
+
 const Verdicts = [
+  [withReasons(many(12), Failed), "Act soon", "One more", "s14, s15, s16, s17, s18, s19, s20 and 5 more have been unhealthy for "
+    + "39 to 50 s: they are marked as failed. Bring these 12 servers back"],
+  [withReasons(many(4), late("1.2s"), Failed, late("900ms"), late("1m2s")), "No hurry", "4 servers are unhealthy",
+    `s22, s24 and s25 have been unhealthy for 47 to 50 s: ${late("900ms to 1m2s")}. s23 has been unhealthy for 49 s: ${Failed}.`],
+  [withReasons(many(2), Failed, `${Failed}; its disk is full`), "No hurry", "s24 and s25 are unhealthy",
+    `s24 has been unhealthy for 50 s: ${Failed}. s25 has been`],
+  [{ ...many(15), Leader: "", NoLeaderSince: 0 }, "Act now", "No leader", "Start 3 of the 15 unreachable voters"],
+  [stateOf("VV", { Gone: [{ Name: "s3", Time: 30_000 }, { Name: "s4", Time: 0 }] }), "Act soon", "One more failure",
+    "s3 and s4 were removed 30 s to 1 min ago."],
+  [stateOf("VVNN"), "Act soon", "One more failure", "s3 and s4 are not voters: to be promoted."],
   [runningOf("Vvv", { Cause: "LastContactTooOld", Contact: 130 }), "Act soon", "s2 and s3 are running but", "100ms is too short"],
   [runningOf("VVv", { Cause: "LastContactTooOld", Contact: 900 }), "Act soon", "One more", "between the leader and s3"],
   [runningOf("VVVVv", { Cause: "TooFarBehind", Answers: false }), "No hurry", "s5 is unhealthy", "Let s5 catch up"],

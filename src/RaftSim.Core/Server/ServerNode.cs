@@ -225,6 +225,9 @@ public sealed class ServerNode
     /// <summary>Whether this server's state was found to differ from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
 
+    /// <inheritdoc cref="LeaderAutopilot.Commits"/>
+    internal RecentCommits Commits => _leadership.Autopilot.Commits;
+
     /// <summary>Lets the simulator start from a described state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;
 

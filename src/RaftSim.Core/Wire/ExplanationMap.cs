@@ -1,12 +1,14 @@
 using RaftSim.Autopilot;
+using RaftSim.Server;
 
 namespace RaftSim.Wire;
 
 /// <summary>Converts autopilot's explanation of its decisions to and from its generated classes.</summary>
 internal static class ExplanationMap
 {
-    public static Proto.AutopilotExplanation To(AutopilotExplanation explanation)
+    public static Proto.AutopilotExplanation To(AutopilotExplanationReply reply)
     {
+        AutopilotExplanation explanation = reply.Explanation;
         Proto.AutopilotExplanation result = new()
         {
             Time = explanation.Time.UnixNanos,
@@ -14,13 +16,14 @@ internal static class ExplanationMap
             StateTime = explanation.StateTime.UnixNanos,
             NextRound = explanation.NextRound.UnixNanos,
             Problem = explanation.Problem,
+            Commits = reply.Commits is { } commits ? To(commits) : null,
         };
         result.Servers.AddRange(explanation.Servers.Select(To));
         result.Events.AddRange(explanation.Events.Select(To));
         return result;
     }
 
-    public static AutopilotExplanation From(Proto.AutopilotExplanation explanation)
+    public static AutopilotExplanationReply From(Proto.AutopilotExplanation explanation)
     {
         WireText.CheckCount(explanation.Servers.Count, "servers");
         if (explanation.Events.Count > Limits.AutopilotEventsMax)
@@ -29,7 +32,7 @@ internal static class ExplanationMap
                 $"{explanation.Events.Count} events, more than {Limits.AutopilotEventsMax}"));
         }
 
-        return new()
+        AutopilotExplanation result = new()
         {
             Time = new(explanation.Time),
             FirstStateTime = new(explanation.FirstStateTime),
@@ -39,7 +42,16 @@ internal static class ExplanationMap
             Servers = [.. explanation.Servers.Select(From)],
             Events = [.. explanation.Events.Select(From)],
         };
+        return new(result) { Commits = explanation.Commits is { } commits ? From(commits) : null };
     }
+
+    private static Proto.CommitFigures To(CommitFigures commits) => new()
+    {
+        Span = commits.Span.Nanos, Count = commits.Count, Total = commits.Total.Nanos, Longest = commits.Longest.Nanos,
+    };
+
+    private static CommitFigures From(Proto.CommitFigures commits) =>
+        new(new(commits.Span), commits.Count, new(commits.Total), new(commits.Longest));
 
     private static Proto.ServerExplanation To(ServerExplanation server) => new()
     {

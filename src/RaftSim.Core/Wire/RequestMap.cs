@@ -147,8 +147,8 @@ internal static class RequestMap
             wire => new(wire.AutopilotHealth.State is { } state ? AutopilotMap.From(state) : null)),
         Reply<AutopilotExplanationReply>(
             ReplyCase.AutopilotExplanation,
-            (explained, wire) => wire.AutopilotExplanation = ExplanationMap.To(explained.Explanation),
-            wire => new(ExplanationMap.From(wire.AutopilotExplanation))),
+            (explained, wire) => wire.AutopilotExplanation = ExplanationMap.To(explained),
+            wire => ExplanationMap.From(wire.AutopilotExplanation)),
         Reply<RecordsReply>(
             ReplyCase.Records, (records, wire) => wire.Records = RecordMap.To(records), wire => RecordMap.From(wire.Records)),
         Reply<WriteRecordsReply>(

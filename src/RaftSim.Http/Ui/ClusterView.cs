@@ -46,6 +46,9 @@ internal sealed record ClusterView
     /// <summary>How many servers may fail one after the other, while others replace them.</summary>
     public int OptimisticFailureTolerance { get; init; }
 
+    /// <summary>The leader's latest commits; <see langword="null"/> unless it has just reported them.</summary>
+    public CommitsView? Commits { get; init; }
+
     /// <summary>What keeps autopilot from all servers alike; empty if nothing does.</summary>
     public string Problem { get; init; } = "";
 
@@ -116,6 +119,13 @@ internal sealed record ServerView
 
 /// <summary>A server that is no longer in the configuration, and since when.</summary>
 internal sealed record GoneView(string Id, string Name, long Time);
+
+/// <summary>The entries that the leader has committed lately. Times are milliseconds.</summary>
+/// <param name="Span">The time that the figures cover.</param>
+/// <param name="Count">The number of entries.</param>
+/// <param name="Mean">Their mean latency; <see langword="null"/> without entries.</param>
+/// <param name="Longest">Their longest latency; <see langword="null"/> without entries.</param>
+internal sealed record CommitsView(double Span, long Count, double? Mean, double? Longest);
 
 /// <summary>A redundancy zone.</summary>
 internal sealed record ZoneView(string Name, int FailureTolerance);

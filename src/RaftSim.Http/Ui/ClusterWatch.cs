@@ -124,6 +124,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
 
     private async Task LookAsync(CancellationToken stop)
     {
+        CommitFigures? commits = null;
         ServerReply own = await AskAsync(new GetAgentRequest(), stop).ConfigureAwait(false);
         if (own is AgentReply agent)
         {
@@ -132,7 +133,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
                 as AutopilotConfigReply ?? _settings;
             if (!agent.Status.Leader.IsNone)
             {
-                await AskLeaderAsync(stop).ConfigureAwait(false);
+                commits = await AskLeaderAsync(stop).ConfigureAwait(false);
             }
         }
 
@@ -154,19 +155,23 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
             _members.Note(view.Servers, _past, now);
         }
 
-        Publish(view with { Gone = _members.Gone });
+        Publish(view with { Gone = _members.Gone, Commits = ViewWriter.CommitsOf(commits) });
     }
 
-    private async Task AskLeaderAsync(CancellationToken stop)
+    // Returns the figures of commits, which are not kept: old ones would be wrong.
+    private async Task<CommitFigures?> AskLeaderAsync(CancellationToken stop)
     {
         Task<ServerReply> state = AskAsync(new GetAutopilotHealthRequest(), stop);
         Task<ServerReply> explanation = AskAsync(new GetAutopilotExplanationRequest(), stop);
         if (await state.ConfigureAwait(false) is AutopilotHealthReply { State: { } known }
-            && await explanation.ConfigureAwait(false) is AutopilotExplanationReply { Explanation: { } why })
+            && await explanation.ConfigureAwait(false) is AutopilotExplanationReply { Explanation: { } why } explained)
         {
             _word = new(Milliseconds(time.GetUtcNow()), known, why);
             _past.Merge(why.Events, _word.ClockShift);
+            return explained.Commits;
         }
+
+        return null;
     }
 
     private void Remember(bool isSilent, long now)

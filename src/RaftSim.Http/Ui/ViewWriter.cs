@@ -45,6 +45,14 @@ internal static class ViewWriter
         };
     }
 
+    /// <summary>Returns the figures of commits, unless they cover too short a time for a rate.</summary>
+    public static CommitsView? CommitsOf(CommitFigures? commits) => commits switch
+    {
+        null or { Span.Nanos: < 1_000_000_000 } => null,
+        { Count: <= 0 } => new(commits.Span.Nanos / 1e6, 0, null, null),
+        _ => new(commits.Span.Nanos / 1e6, commits.Count, commits.Total.Nanos / 1e6 / commits.Count, commits.Longest.Nanos / 1e6),
+    };
+
     private static ServerView ServerOf(
         ConfiguredServer server, AgentReply agent, LeaderWord? word, AutopilotConfig? settings)
     {

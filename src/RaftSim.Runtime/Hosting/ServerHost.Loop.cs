@@ -127,7 +127,7 @@ public sealed partial class ServerHost
         _node!.Handle(inputs, now);
         (_transport as TcpTransport)?.Flush();
         PublishStatus();
-        _metrics.Handled(_node, startedAt);
+        _metrics.Handled(_node, now);
         if (tracedAt != default && _node.Consensus is { } raft)
         {
             _traces.EndRound(raft.Status, tracedAt);

@@ -147,32 +147,36 @@ public sealed partial class ServerMetrics : IDisposable
     }
 
     /// <summary>Begins a round of the loop. Returns null when no listener needs its duration.</summary>
-    internal long? BeginRound() => Start(_roundSeconds.Enabled || _commitSeconds.Enabled);
+    internal long? BeginRound() => Start(_roundSeconds.Enabled);
 
     /// <summary>
     /// Records the state of the server after it has handled a round. Called in the round, before callers get
-    /// their answers.
+    /// their answers. Commits are measured even without a listener, because the live page shows them.
     /// </summary>
-    internal void Handled(ServerNode node, long? startedAt)
+    internal void Handled(ServerNode node, MonoTime startedAt)
     {
         PublishLeading(node);
-        if (!_commitSeconds.Enabled || startedAt is not { } takenAt || node.Consensus is not { } raft)
+        if (node.Consensus is not { } raft)
         {
-            _commits.Forget(node.Consensus?.LastIndex ?? LogIndex.Zero);
             return;
         }
 
         RaftStatus status = raft.Status;
-        _commits.Note(raft, status, takenAt);
-        if (!_commits.HasCommitted(status.Commit))
+        if (_commits.Note(raft, status, startedAt))
         {
-            return;
+            node.Commits.Begin(startedAt);
         }
 
-        long now = _time.GetTimestamp();
-        while (_commits.TryTakeCommitted(status.Commit, out takenAt))
+        MonoTime? endedAt = null;
+        while (_commits.HasCommitted(status.Commit))
         {
-            _commitSeconds.Record(_time.GetElapsedTime(takenAt, now).TotalSeconds, _server);
+            MonoTime now = endedAt ??= _parts.Now();
+            (long count, MonoTime takenAt) = _commits.TakeCommitted(status.Commit);
+            node.Commits.Add(count, now - takenAt, now);
+            for (long i = 0; i < count && _commitSeconds.Enabled; i++)
+            {
+                _commitSeconds.Record((now - takenAt).Nanos / 1e9, _server);
+            }
         }
     }
 

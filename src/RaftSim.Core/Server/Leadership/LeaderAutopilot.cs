@@ -21,6 +21,9 @@ internal sealed class LeaderAutopilot(
     /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
     public AutopilotState? State => Driver.State;
 
+    /// <summary>The leader's latest commits, which the shell adds. Their figures are sent with each explanation.</summary>
+    public RecentCommits Commits { get; } = new();
+
     /// <summary>Whether autopilot only checks health for now. Only the simulator sets this, before a scenario begins.</summary>
     public bool IsHeld { get; set; }
 
@@ -106,14 +109,15 @@ internal sealed class LeaderAutopilot(
     public AutopilotExplanationReply Explain(MonoTime now)
     {
         AutopilotExplanation explanation = Driver.Explain(Gather(now), now);
-        return new(explanation with
+        explanation = explanation with
         {
             Problem = ProblemOf(explanation),
             Servers = [.. explanation.Servers.Select(server => reports.IsDiskFull(server.Id)
                 ? server with { HealthReason = $"{server.HealthReason}; its disk is full" }
                 : server)],
             Events = _history.Events,
-        });
+        };
+        return new(explanation) { Commits = Commits.At(now) };
     }
 
     private string ProblemOf(AutopilotExplanation explanation)

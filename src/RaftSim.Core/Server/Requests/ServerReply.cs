@@ -89,7 +89,11 @@ public sealed record AutopilotHealthReply(AutopilotState? State) : ServerReply;
 /// <summary>The explanation of the leader's autopilot.</summary>
 /// <param name="Explanation">The explanation.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AutopilotExplanationReply(AutopilotExplanation Explanation) : ServerReply;
+public sealed record AutopilotExplanationReply(AutopilotExplanation Explanation) : ServerReply
+{
+    /// <summary>The leader's latest commits; <see langword="null"/> if it is simulated, or too old to measure them.</summary>
+    internal CommitFigures? Commits { get; init; }
+}
 
 /// <summary>Why a request has no result. The numbers are sent, so they must never change; new ones may be added.</summary>
 public enum ServerErrorKind : byte

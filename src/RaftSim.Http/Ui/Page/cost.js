@@ -1,6 +1,7 @@
 // What an action costs the cluster, shown before it is done. Pure functions.
 
-import { majorityOf, names, UsualContact, votersOf } from "./verdict.js";
+import { names } from "./causes.js";
+import { majorityOf, UsualContact, votersOf } from "./verdict.js";
 import { count, millisecondsOf } from "./words.js";
 
 const healthyOf = voters => voters.filter(server => server.Healthy !== false).length;

@@ -27,6 +27,21 @@ export function show(element, isShown) {
   element.hidden = !isShown;
 }
 
+/** Makes these the children of an element. The one with the focus is not moved, because it would lose it. */
+export function arrange(parent, children) {
+  const wanted = new Set(children);
+  [...parent.children].filter(child => !wanted.has(child)).forEach(child => child.remove());
+  children.forEach((child, i) => {
+    while (parent.children[i] !== child) {
+      if (child.contains(document.activeElement)) {
+        parent.append(parent.children[i]);
+      } else {
+        parent.insertBefore(child, parent.children[i] ?? null);
+      }
+    }
+  });
+}
+
 /** Shows what is wrong beside a field, and marks it. */
 export function blame(input, text) {
   say(byId(`${input.id}-error`), text);

@@ -1,16 +1,18 @@
 // Puts the page together: follows the server, and shows what it says.
 
+import { showCommits } from "./commits.js";
 import { costOfJoin } from "./cost.js";
 import { blame, byId, say, show } from "./dom.js";
 import { ask, follow, setToken, token } from "./feed.js";
 import { openLab } from "./lab.js";
+import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
 import { confirm } from "./question.js";
 import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { judge } from "./verdict.js";
-import { clockText, spanText, whyNoAddress } from "./words.js";
+import { clockText, compareNames, spanText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false };
 let now = null;
@@ -35,6 +37,7 @@ function take(message) {
   past = message.Past ?? past;
   if (message.Now) {
     now = message.Now;
+    [now.Servers, now.Gone].forEach(servers => servers.sort((a, b) => compareNames(a.Name, b.Name)));
     receivedAt = performance.now();
     lostAt = null;
   }
@@ -50,6 +53,7 @@ function showAll() {
   }
   show(byId("entry"), false);
   show(byId("all"), true);
+  show(byId("parts"), true);
   say(byId("name"), now.Server);
   show(byId("forget"), access.NeedsToken && token() !== "");
   show(byId("join"), !now.Silence);
@@ -64,9 +68,12 @@ function showAll() {
 
 // Once a second also without news: spans grow.
 function tick() {
-  if (!now) {
-    return;
+  if (now) {
+    steadily(showPresent);
   }
+}
+
+function showPresent() {
   const verdict = lostAt === null ? judge(now, time()) : {
     tone: "old", act: "Not live", title: `No connection to ${now.Server}`, since: lostAt,
     detail: `The data below is from ${clockText(now.Time, time())}.`,
@@ -88,6 +95,7 @@ function tick() {
   byId("link").className = lostAt === null ? "link" : "link lost";
   byId("all").classList.toggle("old", lostAt !== null || now.Silence !== "" || !now.Leader);
   showServers(now, time(), access, lostAt !== null);
+  showCommits(lostAt === null ? now.Commits : null);
   showHour(past, time(), lostAt === null ? time() : now.Time);
   tickEvents(time());
 }
@@ -106,6 +114,7 @@ async function run() {
 /** Asks for a token until one is given. */
 function askForToken(reason) {
   show(byId("all"), false);
+  show(byId("parts"), false);
   show(byId("entry"), true);
   show(byId("forget"), false);
   say(byId("link"), "no access");

@@ -1,23 +1,27 @@
 // The last hour: how many failures the cluster would have survived, and what happened.
 
+import { mergedEvents } from "./causes.js";
 import { byId, make, say, show } from "./dom.js";
 import { clockText, spanText, plainText } from "./words.js";
 
 const Hour = 3_600_000;
 const Few = 12;
+const Width = 3_600;
 const Height = 30;
+const BarMin = 4;
 const Kinds = { health: "health", action: "autopilot", refusal: "not done", leader: "leader", member: "member" };
 
 let isAll = false;
 
 const kindOf = state => state.State !== "led" ? state.State : state.FailureTolerance > 0 ? "safe" : "edge";
 
-/** The states as spans of the last hour: from, to, kind and tolerance. Nothing is known after `seen`. */
+/** The states as spans of the last hour: from, to, kind and tolerance. They begin with a known one, and end at `seen`. */
 export function spansOf(states, now, seen) {
-  return states.map((state, i) => ({
+  const spans = states.map((state, i) => ({
     from: Math.max(state.Since, now - Hour), to: Math.min(states[i + 1]?.Since ?? seen, seen),
     kind: kindOf(state), tolerance: state.FailureTolerance,
   })).filter(span => span.to > span.from);
+  return spans[0]?.kind === "unknown" ? spans.slice(1) : spans;
 }
 
 /** The last hour in words. */
@@ -38,9 +42,16 @@ export function hourText(spans) {
   return parts.length === 0 ? `${period}, the cluster could always survive a failure.` : `${period}: ${parts.join(", and ")}.`;
 }
 
+// Unlike spanText, it does not round 110 s down to 1 min: the middle of the axis must be half of its length.
+function agoText(span) {
+  const seconds = Math.round(span / 1_000), rest = seconds > 60 && seconds < 600 ? seconds % 60 : 0;
+  return `${spanText(span)}${rest > 0 ? ` ${rest} s` : ""} ago`;
+}
+
+/** Draws the last hour, or as much of it as the server has seen, over the whole width. */
 export function showHour(past, now, seen) {
   const spans = spansOf(past.States, now, seen), most = Math.max(1, ...spans.map(span => span.tolerance));
-  const strip = byId("strip");
+  const strip = byId("strip"), length = Math.max(1, now - (spans[0]?.from ?? now));
   while (strip.childElementCount < spans.length) {
     strip.append(document.createElementNS("http://www.w3.org/2000/svg", "rect"));
   }
@@ -51,22 +62,25 @@ export function showHour(past, now, seen) {
     const bar = strip.children[i];
     const height = span.kind === "edge" ? Height / 2 : span.kind === "safe" ? Height * (1 + span.tolerance / most) / 2 : Height;
     bar.setAttribute("class", span.kind);
-    bar.setAttribute("x", (span.from - now + Hour) / 1_000);
-    bar.setAttribute("width", Math.max(4, (span.to - span.from) / 1_000));
+    bar.setAttribute("x", Math.min(Width - BarMin, (span.from - now + length) / length * Width));
+    bar.setAttribute("width", Math.max(BarMin, (span.to - span.from) / length * Width));
     bar.setAttribute("y", Height - height);
     bar.setAttribute("height", height);
   });
+  say(byId("hour-start"), agoText(length));
+  say(byId("hour-middle"), agoText(length / 2));
   say(byId("hour-text"), hourText(spans));
 }
 
 /** Lists the events, the newest first. */
 export function showEvents(past, now, region) {
-  const events = past.Events.filter(event => event.Time > now - Hour).reverse();
+  const events = mergedEvents(past.Events.filter(event => event.Time > now - Hour)
+    .map(event => ({ ...event, Text: plainText(event.Text, region) }))).reverse();
   const shown = events.slice(0, isAll ? events.length : Few);
   byId("events").replaceChildren(...shown.map(event => make("li", {},
     make("time", { dateTime: new Date(event.Time).toISOString(), title: clockText(event.Time, now) }),
     make("span", { className: "kind", textContent: Kinds[event.Kind] ?? event.Kind }),
-    make("span", { className: "text", textContent: plainText(event.Text, region) }))));
+    make("span", { className: "text", textContent: event.Text }))));
   if (events.length === 0) {
     byId("events").append(make("li", { textContent: "Nothing in the last hour." }));
   }

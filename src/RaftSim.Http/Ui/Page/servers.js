@@ -1,15 +1,24 @@
 // The list of servers. Rows stay the same elements, so that focus and selection survive each update.
 
 import { costOfRemoval, costOfTransfer } from "./cost.js";
-import { byId, make, say, show } from "./dom.js";
+import { arrange, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { labActions, labOf, pageOf } from "./lab.js";
+import { inOrder } from "./order.js";
 import { confirm } from "./question.js";
 import { goneText } from "./verdict.js";
-import { clockText, count, listText, spanText, plainText } from "./words.js";
+import { clockText, count, groupsOf, plainText, shortListText, spanText } from "./words.js";
 
 const Columns = ["Server", "Health", "Vote", "Zone", "Version", "Log", "Contact", "Actions"];
 const rows = new Map();
+const head = make("div", { role: "row", className: "row head" }, ...Columns.map(column =>
+  make("div", { role: "columnheader", className: `cell ${column.toLowerCase()}`, textContent: column })));
+
+// With more servers than this, the rows of healthy ones are short.
+const Few = 7;
+
+const isJudged = now => now.Leader !== "" && !now.Silence;
+const isIll = (server, now) => !server.IsOutside && (isJudged(now) ? server.Healthy === false : !server.Answers);
 
 function makeRow(id) {
   const cells = Columns.map(column =>
@@ -19,8 +28,8 @@ function makeRow(id) {
   const row = { element, id, vote, zone, version, log, contact,
     name: make("a", { className: "name" }),
     badge: make("span", { className: "badge" }), here: make("span", { className: "here" }),
-    address: make("span", { className: "small" }), state: make("span", { className: "state" }),
-    reason: make("span", { className: "small" }), outlook: make("span", { className: "small outlook" }),
+    address: make("span", { className: "small address" }), state: make("span", { className: "state" }),
+    reason: make("span", { className: "small reason" }), outlook: make("span", { className: "small outlook" }),
     lead: make("button", { type: "button", textContent: "Make leader" }),
     remove: make("button", { type: "button", textContent: "Remove…" }), lab: make("span", { className: "lab" }) };
   name.append(row.name, row.badge, row.here, row.address);
@@ -30,8 +39,8 @@ function makeRow(id) {
 }
 
 function fill(row, server, now, time, access) {
-  const isLeader = server.Id === now.Leader, isKnown = now.Leader !== "" && !now.Silence;
-  row.element.classList.toggle("ill", isKnown ? server.Healthy === false : !server.Answers);
+  const isLeader = server.Id === now.Leader, isKnown = isJudged(now);
+  row.element.classList.toggle("ill", isIll(server, now));
   say(row.name, server.Name);
   const page = pageOf(server.Name);
   if (page && server.Name !== now.Server) {
@@ -107,29 +116,27 @@ function asOfText(now, time, isLost) {
 }
 
 function zonesText(now) {
-  const zones = now.Zones.map(zone => `${zone.Name} can lose ${count(zone.FailureTolerance, "server")}`);
-  return zones.length === 0 ? "" : `Zones: ${listText(zones)}. If spares have time to take over between failures, `
+  const zones = groupsOf(now.Zones, zone => zone.FailureTolerance).map(group =>
+    `${shortListText(group.map(zone => zone.Name))} can ${group.length > 1 ? "each " : ""}`
+    + `lose ${count(group[0].FailureTolerance, "server")}`);
+  return zones.length === 0 ? "" : `Zones: ${zones.join("; ")}. If spares have time to take over between failures, `
     + `${count(now.OptimisticFailureTolerance, "server")} can fail.`;
 }
 
-/** Shows all servers. Those that only the lab knows come last. */
+/** Shows all servers: first the failing ones, then those that the lab has stopped and the cluster has removed. */
 export function showServers(now, time, access, isLost) {
   const table = byId("table");
-  if (table.childElementCount === 0) {
-    table.append(make("div", { role: "row", className: "row head" }, ...Columns.map(column =>
-      make("div", { role: "columnheader", className: `cell ${column.toLowerCase()}`, textContent: column }))));
-  }
   const outside = labOf().filter(server => !now.Servers.some(member => member.Name === server.Name)).map(server => ({
     Id: server.Name, Name: server.Name, Address: "", Votes: false, Answers: false, Healthy: null, Since: null, Reason: "",
-    Outlook: "not in the cluster", Zone: "", Version: "", Contact: null, LastIndex: null, IsOutside: true }));
-  const all = [...now.Servers, ...outside];
-  for (const [id, row] of rows) {
+    Outlook: "not in the cluster", Zone: "", Version: "", Contact: null, LastIndex: null, IsOutside: true,
+    IsHalted: server.State !== "running" }));
+  const all = inOrder([...now.Servers, ...outside], server => isIll(server, now) ? 0 : server.IsHalted ? 1 : 2);
+  for (const id of rows.keys()) {
     if (!all.some(server => server.Id === id)) {
-      row.element.remove();
       rows.delete(id);
     }
   }
-  all.forEach((server, i) => {
+  all.forEach(server => {
     if (!rows.has(server.Id)) {
       rows.set(server.Id, makeRow(server.Id));
     }
@@ -141,10 +148,10 @@ export function showServers(now, time, access, isLost) {
       row.state.dataset.state = "unknown";
       say(row.outlook, "");
     }
-    if (table.children[i + 1] !== row.element) {
-      table.insertBefore(row.element, table.children[i + 1] ?? null);
-    }
   });
+  arrange(table, [head, ...all.map(server => rows.get(server.Id).element)]);
+  table.classList.toggle("many", all.length > Few);
+  table.classList.toggle("lab-acts", labOf().length > 0);
   table.classList.toggle("zones", all.some(server => server.Zone));
   table.classList.toggle("acts", access.MayManage || labOf().length > 0);
   say(byId("as-of"), asOfText(now, time, isLost));

@@ -35,7 +35,7 @@ const isEdited = () => base !== null && Fields.some(([name]) => readInput(byId(n
 
 function build(form) {
   for (const [name, title, rule] of Fields) {
-    const label = make("label", { htmlFor: name, textContent: title });
+    const label = make("label", { htmlFor: name }, `${title} `, make("code", { textContent: name }));
     const error = make("p", { id: `${name}-error`, className: "error" });
     const type = rule ? "text" : "checkbox";
     const input = make("input", { id: name, type, autocomplete: "off", "aria-describedby": error.id });

@@ -1,6 +1,7 @@
 // What an operator needs to know first: whether to act, and why. Pure functions of what the server sent.
 
-import { clockText, count, listText, spanText, plainText } from "./words.js";
+import { grouped, names } from "./causes.js";
+import { clockText, count, listText, plainText, spansText } from "./words.js";
 
 // An election takes about a second: no reason to alert an operator.
 const ElectionMax = 5_000;
@@ -14,7 +15,12 @@ export const UsualContact = 200;
 export const votersOf = now => now.Servers.filter(server => server.Votes);
 export const majorityOf = voters => Math.floor(voters / 2) + 1;
 
-export const names = servers => listText(servers.map(server => server.Name));
+// Up to this many servers are named in the title and the advice, too.
+const Few = 3;
+
+const verb = (servers, one, many) => servers.length === 1 ? one : many;
+const subjectOf = servers =>
+  `${servers.length > Few ? `${servers.length} servers` : names(servers)} ${verb(servers, "is", "are")}`;
 
 /**
  * `tone` is good, warn, bad or old; `act` says whether to do something; `title`, `detail` and `advice` say what and why.
@@ -63,7 +69,8 @@ function judgeLeaderless(now, time, voters, witness) {
 }
 
 // Which of the silent servers would be enough.
-const missingText = (silent, missing) => missing === silent.length ? listText(silent)
+const missingText = (silent, missing) => silent.length > Few + 1 ? `${missing} of the ${silent.length} unreachable voters`
+  : missing === silent.length ? listText(silent)
   : missing === 1 ? listText(silent, "or")
   : `${missing} of ${listText(silent)}`;
 
@@ -79,8 +86,9 @@ function judgeLed(now, time, voters) {
     };
   }
   const ill = now.Servers.filter(server => server.Healthy === false);
-  const illText = ill.map(server => `${server.Name} has been unhealthy for ${spanText(time - server.Since)}: `
-    + `${plainText(server.Reason, now.Region)}.`).join(" ");
+  const illText = grouped(ill, server => plainText(server.Reason, now.Region), (group, reason) =>
+    `${names(group)} ${verb(group, "has", "have")} been unhealthy for ${spansText(group.map(server => time - server.Since))}: `
+    + `${reason}.`);
   if (voters.length === 1) {
     return {
       tone: ill.length > 0 ? "warn" : "good", act: "No redundancy", title: `${voters[0].Name} is the only voter`,
@@ -91,13 +99,15 @@ function judgeLed(now, time, voters) {
   if (ill.length > 0 && ill.every(server => causeOf(server) === "threshold")) {
     return {
       tone: "warn", act: now.FailureTolerance === 0 ? "Act soon" : "No hurry",
-      title: `${names(ill)} ${ill.length > 1 ? "are" : "is"} running but unhealthy`,
+      title: `${subjectOf(ill)} running but unhealthy`,
       detail: illText, advice: adviceFor(ill, now),
     };
   }
   if (now.FailureTolerance === 0) {
-    const next = now.Servers.filter(server => !server.Votes && !server.IsReadReplica && server.Healthy)
-      .map(server => `${server.Name} is not a voter: ${plainText(server.Outlook, now.Region)}.`).join(" ");
+    const next = grouped(
+      now.Servers.filter(server => !server.Votes && !server.IsReadReplica && server.Healthy),
+      server => plainText(server.Outlook, now.Region),
+      (group, outlook) => `${names(group)} ${verb(group, "is not a voter", "are not voters")}: ${outlook}.`);
     return {
       tone: "warn", act: "Act soon", title: "One more failure stops the cluster",
       detail: [illText, goneText(now, time)].filter(Boolean).join(" ") || `${names(voters)} vote, and all are needed.`,
@@ -107,7 +117,7 @@ function judgeLed(now, time, voters) {
   }
   const spare = `${count(now.FailureTolerance, "more server")} can fail without stopping the cluster.`;
   return ill.length > 0
-    ? { tone: "warn", act: "No hurry", title: `${names(ill)} ${ill.length > 1 ? "are" : "is"} unhealthy`,
+    ? { tone: "warn", act: "No hurry", title: `${subjectOf(ill)} unhealthy`,
         detail: `${illText} ${spare}`, advice: adviceFor(ill.filter(server => causeOf(server) !== "down"), now) }
     : { tone: "good", act: "Nothing to do", title: "The cluster is healthy",
         detail: `${count(now.Servers.length, "server")}, all healthy. ${leader} is the leader. `
@@ -141,11 +151,15 @@ const Advice = {
 };
 
 // One sentence for each cause.
-const adviceFor = (ill, now) => Object.entries(Advice)
-  .map(([cause, advise]) => [ill.filter(server => causeOf(server) === cause), advise])
-  .filter(([servers]) => servers.length > 0)
-  .map(([servers, advise]) => advise(names(servers), now.Settings)).join(" ");
+function adviceFor(ill, now) {
+  const all = now.Servers.filter(server => server.Healthy === false).length;
+  const who = servers => servers.length > Few && servers.length === all ? `these ${all} servers` : names(servers);
+  return Object.entries(Advice)
+    .map(([cause, advise]) => [ill.filter(server => causeOf(server) === cause), advise])
+    .filter(([servers]) => servers.length > 0)
+    .map(([servers, advise]) => advise(who(servers), now.Settings)).join(" ");
+}
 
 /** Which servers are no longer in the cluster, and since when. */
-export const goneText = (now, time) => now.Gone
-  .map(server => `${server.Name} was removed ${spanText(time - server.Time)} ago.`).join(" ");
+export const goneText = (now, time) => now.Gone.length === 0 ? ""
+  : `${names(now.Gone)} ${verb(now.Gone, "was", "were")} removed ${spansText(now.Gone.map(server => time - server.Time))} ago.`;

@@ -26,6 +26,32 @@ export const count = (number, one, many = `${one}s`) => `${number === 0 ? "no" :
 export const listText = (names, last = "and") =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} ${last} ${names.at(-1)}`;
 
+const NamesMax = 8;
+
+/** The same, but a long list ends with "and 20 more". */
+export const shortListText = names =>
+  listText(names.length > NamesMax ? [...names.slice(0, NamesMax - 1), `${names.length - NamesMax + 1} more`] : names);
+
+/** s2 comes before s10. */
+export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+
+/** The shortest and the longest of some spans of milliseconds: 4 s, 4 to 6 s, 50 s to 2 min. */
+export function spansText(spans) {
+  const least = spanText(Math.min(...spans)), most = spanText(Math.max(...spans));
+  return least === most ? most : `${least} to ${most}`.replace(/^(\d+) (\w+)( to \d+ \2)$/, "$1$3");
+}
+
+/** A number with two or more significant digits: 0.25, 1.5, 12, 1,200. */
+export const numberText = number =>
+  number.toLocaleString("en", number < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 });
+
+/** The items in lists with equal keys, in the order of their first items. */
+export function groupsOf(items, keyOf) {
+  const groups = new Map();
+  items.forEach(item => groups.set(keyOf(item), [...groups.get(keyOf(item)) ?? [], item]));
+  return [...groups.values()];
+}
+
 /** A text from autopilot without the region, which all names share. */
 export const plainText = (text, region) => text.replaceAll(`.${region}`, "");
 

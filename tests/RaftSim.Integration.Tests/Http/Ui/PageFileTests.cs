@@ -44,7 +44,10 @@ public sealed partial class PageFileTests
     public async Task The_scripts_never_interpret_text_as_markup()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
-        foreach (string name in new[] { "main.js", "dom.js", "servers.js", "past.js", "settings.js", "lab.js", "question.js" })
+        MatchCollection used = UsedFile().Matches((await api.SendAsync("GET", "/ui/")).Text);
+        string[] scripts = [.. used.Select(file => file.Groups[1].Value).Where(name => Path.GetExtension(name) is ".js")];
+        Assert.True(scripts.Length > 10, string.Join(' ', scripts));
+        foreach (string name in scripts)
         {
             string text = (await api.SendAsync("GET", "/ui/" + name)).Text;
             Assert.DoesNotMatch("innerHTML|outerHTML|insertAdjacentHTML|document\\.write|eval\\(", text);

@@ -148,6 +148,56 @@ public sealed class PageStateTests
         Assert.NotEqual("", (string?)(await ReadAsync(atLeader))["Now"]!["Silence"]);
     }
 
+    // Goal: on both engines, the page of a follower shows the leader's commits as the leader's own page does.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Every_page_shows_the_commits_of_the_leader(string engine)
+    {
+        const int Writes = 20;
+        await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
+        {
+            await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, TimeProvider.System);
+            await Quick.UntilAsync(cluster, async () =>
+            {
+                await Task.WhenAll(Enumerable.Range(0, Writes).Select(
+                    _ => asked.RequestAsync(new SetAutopilotConfigRequest(new(), Cas: 0))));
+                JsonNode? commits = (await ReadAsync(api))["Now"]!["Commits"];
+                if (commits is null || (long)commits["Count"]! < Writes)
+                {
+                    return null;
+                }
+
+                Assert.InRange((ulong)commits["Count"]!, 0ul, cluster.Servers.Max(server => server.Status.LastIndex.Value));
+                Assert.InRange((double)commits["Span"]!, 1_000, 10_000);
+                Assert.InRange((double)commits["Mean"]!, double.Epsilon, (double)commits["Longest"]!);
+                return commits;
+            });
+        }
+    }
+
+    // Goal: figures of commits are not kept when there is no leader, or one that does not measure them.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Commits_are_shown_only_while_the_leader_reports_them(bool hasLeader)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(1);
+        PageClock clock = new();
+        SwitchedOperator asked = new() { Asked = cluster.Servers[0] };
+        await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, clock);
+        await Quick.UntilAsync(cluster, LookAsync);
+        asked.Asked = new FakeOperator { Servers = 3, HasLeader = hasLeader };
+        Assert.Null(await LookAsync());
+
+        async Task<JsonNode?> LookAsync()
+        {
+            await clock.PassAsync(5);
+            return (await ReadAsync(api))["Now"]!["Commits"];
+        }
+    }
+
     private static async Task<JsonNode> ReadAsync(ApiServer api)
     {
         Reply reply = await api.SendAsync("GET", "/ui/state");
@@ -157,7 +207,7 @@ public sealed class PageStateTests
 
     private sealed class SwitchedOperator : IOperator
     {
-        public FakeOperator Asked { get; set; } = new() { Servers = 3, HasMembers = true };
+        public IOperator Asked { get; set; } = new FakeOperator { Servers = 3, HasMembers = true };
 
         public string Name => "s1";
 

@@ -1,0 +1,49 @@
+namespace RaftSim.Server;
+
+/// <summary>What a leader has committed lately.</summary>
+/// <param name="Span">The time that the figures cover, which ends now.</param>
+/// <param name="Count">The number of entries that it committed in that time.</param>
+/// <param name="Total">The sum of their latencies.</param>
+/// <param name="Longest">The longest of their latencies.</param>
+internal sealed record CommitFigures(Duration Span, long Count, Duration Total, Duration Longest);
+
+/// <summary>
+/// Sums up a leader's commits of the last ten seconds. The shell measures and adds them, because only it can read the clock at
+/// the end of a round.
+/// </summary>
+internal sealed class RecentCommits
+{
+    private const long SlotNanos = 250_000_000;
+    private const int Slots = 40;
+
+    private Slot[] _slots = [];
+    private MonoTime _began;
+
+    /// <summary>Forgets all commits: the server has become the leader of another term.</summary>
+    public void Begin(MonoTime now) => (_slots, _began) = (new Slot[Slots], now);
+
+    /// <summary>Adds entries with the same latency that were committed now.</summary>
+    public void Add(long count, Duration latency, MonoTime now)
+    {
+        long number = NumberAt(now);
+        ref Slot slot = ref _slots[number % Slots];
+        Slot before = slot.Number == number ? slot : default;
+        slot = new(number, before.Count + count, before.Total + (count * latency.Nanos), Math.Max(before.Longest, latency.Nanos));
+    }
+
+    /// <summary>Returns the figures; <see langword="null"/> if the shell measures nothing.</summary>
+    public CommitFigures? At(MonoTime now)
+    {
+        long first = Math.Max(0, NumberAt(now) - Slots + 1);
+        Slot[] recent = Array.FindAll(_slots, slot => slot.Number >= first);
+        return _slots.Length == 0 ? null : new(
+            now - _began - new Duration(first * SlotNanos),
+            recent.Sum(static slot => slot.Count),
+            new(recent.Sum(static slot => slot.Total)),
+            new(recent.Select(static slot => slot.Longest).DefaultIfEmpty().Max()));
+    }
+
+    private long NumberAt(MonoTime now) => (now - _began).Nanos / SlotNanos;
+
+    private readonly record struct Slot(long Number, long Count, long Total, long Longest);
+}
