@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace RaftSim.Http;
 
 /// <summary>The complete reply of an endpoint before it is written.</summary>
-internal readonly record struct Answer(int Status, string? ContentType, ReadOnlyMemory<byte> Body)
+internal readonly record struct Answer(int Status, string? ContentType, ReadOnlyMemory<byte> Body) : IResult
 {
     private const string JsonType = "application/json";
     private const string TextType = "text/plain; charset=utf-8";
@@ -27,6 +27,13 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
     /// everything, and would only see a closed connection.
     /// </summary>
     public bool SkipsRequestBody { get; init; }
+
+    /// <summary>A reply of a program's own handler that writes itself; <see langword="null"/> for any other reply.</summary>
+    private IResult? Foreign { get; init; }
+
+    /// <summary>Returns the reply of a program's own handler.</summary>
+    public static Answer Of(IResult result) => result as Answer?
+        ?? Empty((result as IStatusCodeHttpResult)?.StatusCode ?? StatusCodes.Status200OK) with { Foreign = result };
 
     /// <summary>Creates a reply with a JSON object. Health replies use this with status 429, too.</summary>
     public static Answer Json(byte[] body, int status = StatusCodes.Status200OK) => new(status, JsonType, body);
@@ -52,6 +59,11 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
     public static Answer Redirect(string location) =>
         Empty(StatusCodes.Status307TemporaryRedirect) with { Location = location };
 
+    /// <summary>Returns an error as the exception that ends an <see cref="ApiCall"/> with it.</summary>
+    public BadHttpRequestException ToException() => new(Utf8.GetString(Body.Span), Status);
+
+    Task IResult.ExecuteAsync(HttpContext httpContext) => WriteAsync(httpContext);
+
     /// <summary>Writes the reply. Headers that the host program has already set are kept.</summary>
     public async Task WriteAsync(HttpContext context)
     {
@@ -63,8 +75,15 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
             response.Headers.Location = Location;
         }
 
-        ContentCoding coding = Writer is null ? ContentCodings.Choose(context.Request.Headers) : ContentCoding.Identity;
+        ContentCoding coding =
+            Writer is null && Foreign is null ? ContentCodings.Choose(context.Request.Headers) : ContentCoding.Identity;
         ContentCodings.Announce(response.Headers, coding);
+        if (Foreign is not null)
+        {
+            await Foreign.ExecuteAsync(context).ConfigureAwait(false);
+            return;
+        }
+
         if (Writer is not null)
         {
             await Writer(response, context.RequestAborted).ConfigureAwait(false);

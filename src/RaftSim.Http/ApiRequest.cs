@@ -32,11 +32,12 @@ internal sealed class ApiRequest(HttpContext context, IOperator server, AccessRi
     /// continue. Nomad checks this after the parameters, when it queries the servers, and so does
     /// <see cref="ApiCalls.AskAsync"/>.
     /// </summary>
-    public Answer? Denial => AccessControl.Denial(rights, NeededBy(context)) is { } denial
-        ? Answer.Error(
-            denial.Kind == ServerErrorKind.Refused ? StatusCodes.Status403Forbidden : StatusCodes.Status500InternalServerError,
-            denial.Text)
-        : null;
+    public Answer? Denial => AccessControl.Denial(rights, NeededBy(context)) is { } denial ? AnswerTo(denial) : null;
+
+    /// <summary>Returns the reply to a sender that lacks a right, or whose rights are not known.</summary>
+    public static Answer AnswerTo(ErrorReply denial) => Answer.Error(
+        denial.Kind == ServerErrorKind.Refused ? StatusCodes.Status403Forbidden : StatusCodes.Status500InternalServerError,
+        denial.Text);
 
     /// <summary>Whether the sender has all of these rights.</summary>
     public bool Has(AccessRights needed) => (rights & needed) == needed;

@@ -17,6 +17,27 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
+    /// <summary>Finds the first JSON value. Returns the reply if there is none, or <see langword="null"/> if there is.</summary>
+    /// <param name="json">The value.</param>
+    /// <param name="errorPrefix">What comes before the text of a syntax error.</param>
+    public Answer? FindJson(out ReadOnlySpan<byte> json, string errorPrefix = "")
+    {
+        json = default;
+        if (Fault is { } fault)
+        {
+            return Answer.Error(fault.Status, fault.Reason);
+        }
+
+        if (Bytes.Length > BytesMax)
+        {
+            return Answer.Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes");
+        }
+
+        return GoJsonSyntax.TryFindValue(Bytes.Span, out json, out string error)
+            ? null
+            : Answer.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
+    }
+
     /// <summary>Creates the reply to an autopilot configuration that could not be decoded.</summary>
     public Answer DecodingFailed(string reason) =>
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace RaftSim.Http;
 
@@ -130,6 +132,33 @@ internal sealed class NomadJson
 
     /// <summary>Writes null, as Go does for a list that was never filled.</summary>
     public void Null() => Put("null"u8);
+
+    /// <summary>Writes any value, with the members of an object in their given order.</summary>
+    public void Value(JsonNode? node)
+    {
+        switch (node)
+        {
+            case JsonObject members:
+                BeginObject();
+                foreach ((string name, JsonNode? member) in members)
+                {
+                    Name(name);
+                    Value(member);
+                }
+
+                EndObject();
+                break;
+            case JsonArray items:
+                Array(items, Value);
+                break;
+            case JsonValue value when value.GetValueKind() == JsonValueKind.String && value.TryGetValue(out string? text):
+                Quoted(text);
+                break;
+            default:
+                Put(Encoding.UTF8.GetBytes(node?.ToJsonString() ?? "null"));
+                break;
+        }
+    }
 
     /// <summary>Writes a value that is already encoded. It stays compact, even in an indented reply.</summary>
     public void Pasted(ReadOnlySpan<byte> compact) => Put(compact);

@@ -48,6 +48,36 @@ public static class OperatorEndpoints
         return group;
     }
 
+    /// <summary>
+    /// Adds paths of the program's own that behave like those of the operator API. They have its guard against web pages, its
+    /// limits, tokens and policies, and Nomad's parameters, headers and error texts.
+    /// </summary>
+    /// <param name="endpoints">The program, or one of its route groups.</param>
+    /// <param name="paths">
+    /// Each path, with the handler for all its methods. A path that ends with a slash includes everything below it.
+    /// </param>
+    /// <param name="server">
+    /// The server to query, or <see langword="null"/> to use the <see cref="IOperator"/> from each request's services.
+    /// </param>
+    /// <returns>All endpoints together, so that the caller can require authorization or a host name for them.</returns>
+    /// <exception cref="InvalidOperationException">No server is given, and none is registered.</exception>
+    public static IEndpointConventionBuilder MapApiPaths(
+        this IEndpointRouteBuilder endpoints,
+        IEnumerable<(string Path, Func<ApiCall, Task<IResult>> Handler)> paths,
+        IOperator? server = null)
+    {
+        ArgumentNullException.ThrowIfNull(endpoints);
+        ArgumentNullException.ThrowIfNull(paths);
+        OwnPaths own = new(CallsOf(endpoints, server, nameof(MapApiPaths)), new BodyReader(OptionsOf(endpoints).Limits));
+        RouteGroupBuilder group = endpoints.MapGroup("");
+        foreach ((string path, Func<ApiCall, Task<IResult>> handler) in paths)
+        {
+            own.MapTo(group, path, handler);
+        }
+
+        return group;
+    }
+
     /// <summary>Creates the parts that all endpoints of one mapping share. Throws if there is no server to query.</summary>
     internal static ApiCalls CallsOf(IEndpointRouteBuilder endpoints, IOperator? server, string caller)
     {

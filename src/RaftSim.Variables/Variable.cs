@@ -7,7 +7,11 @@ namespace RaftSim.Variables;
 /// <param name="Modified">The last change. The end of a lock changes only the index, and a renewal changes nothing.</param>
 /// <param name="Lock">Its lock, if it has one.</param>
 internal sealed record Variable(
-    string Path, IReadOnlyDictionary<string, string>? Items, Stamp Created, Stamp Modified, HeldLock? Lock);
+    string Path, IReadOnlyDictionary<string, string>? Items, Stamp Created, Stamp Modified, HeldLock? Lock)
+{
+    /// <summary>Returns a variable that has nothing but its path.</summary>
+    public static Variable Named(string path) => new(path, Items: null, default, default, Lock: null);
+}
 
 /// <summary>When something happened.</summary>
 /// <param name="Index">The index of the command. It only grows, so it can serve as a fencing number.</param>

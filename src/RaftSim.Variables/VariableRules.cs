@@ -6,6 +6,7 @@ namespace RaftSim.Variables;
 internal static class VariableRules
 {
     private const int PathLengthMax = 128;
+    private const int LockIdLengthMax = 1_024;
     private const int ItemBytesMax = 64 << 10;
 
     /// <summary>Returns the terms of a lock whose caller names no times.</summary>
@@ -16,6 +17,8 @@ internal static class VariableRules
     {
         SetVariable { Items.Count: 0 } => "variable missing required Items object",
         SetVariable { LockId: "" } or AcquireLock { Terms.Id: "" } or ReleaseLock { LockId: "" } => "missing lock information",
+        SetVariable { LockId.Length: > LockIdLengthMax } or AcquireLock { Terms.Id.Length: > LockIdLengthMax } =>
+            $"the ID of a lock is limited to {LockIdLengthMax} characters",
         SetVariable set => ProblemOf(set.Items) ?? ProblemOfPath(set.Path),
         AcquireLock acquire => ProblemOf(acquire.Items) ?? ProblemOfPath(acquire.Path) ?? ProblemOf(acquire.Terms),
         ReleaseLock release => ProblemOfPath(release.Path),

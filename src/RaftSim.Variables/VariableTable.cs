@@ -20,12 +20,12 @@ internal sealed record VariableTable(
         Checksum: 0);
 
     /// <summary>Returns the variable with this path, if there is one.</summary>
-    public Variable? Find(string path) => All.TryGetValue(Named(path), out Variable found) ? found : null;
+    public Variable? Find(string path) => All.TryGetValue(Variable.Named(path), out Variable found) ? found : null;
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on. It visits no others.</summary>
     public IEnumerable<Variable> List(string prefix, string from)
     {
-        int place = All.IndexOf(Named(string.CompareOrdinal(from, prefix) > 0 ? from : prefix));
+        int place = All.IndexOf(Variable.Named(string.CompareOrdinal(from, prefix) > 0 ? from : prefix));
         int first = place < 0 ? ~place : place;
         return Enumerable.Range(first, All.Count - first).Select(i => All[i])
             .TakeWhile(variable => variable.Path.StartsWith(prefix, StringComparison.Ordinal));
@@ -44,8 +44,6 @@ internal sealed record VariableTable(
             Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
         };
     }
-
-    private static Variable Named(string path) => new(path, Items: null, default, default, Lock: null);
 
     private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
 

@@ -9,6 +9,7 @@ using RaftSim.Cli.Settings;
 using RaftSim.Http;
 using RaftSim.Http.Lab;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands;
 
@@ -46,6 +47,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
                     builder.Services.AddSingleton(lab);
                 }
             });
+        web.MapVariables(server);
         web.Use(next => context => _admitted.Task.IsCompleted ? next(context) : HoldAsync(next, context));
         try
         {

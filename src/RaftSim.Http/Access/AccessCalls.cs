@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using RaftSim.Http.Go;
 using RaftSim.Server;
 
 namespace RaftSim.Http.Access;
@@ -87,22 +86,8 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         ApiRequest request, Func<ReadOnlySpan<byte>, T> read, Func<T, Task<Answer>> answer, string errorPrefix = "")
     {
         (T? value, Answer? failure) = await bodies.ReadAsync<(T?, Answer?)>(request.Context, body =>
-        {
-            if (body.Fault is { } fault)
-            {
-                return (default, Answer.Error(fault.Status, fault.Reason));
-            }
-
-            if (body.Bytes.Length > body.BytesMax)
-            {
-                return (default, Answer.Error(
-                    StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {body.BytesMax} bytes"));
-            }
-
-            return GoJsonSyntax.TryFindValue(body.Bytes.Span, out ReadOnlySpan<byte> json, out string error)
-                ? (read(json), null)
-                : (default, Bad(errorPrefix + error));
-        }).ConfigureAwait(false);
+            body.FindJson(out ReadOnlySpan<byte> json, errorPrefix) is { } wrong ? (default, wrong) : (read(json), null))
+            .ConfigureAwait(false);
         return failure ?? await answer(value!).ConfigureAwait(false);
     }
 

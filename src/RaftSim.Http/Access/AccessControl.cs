@@ -24,17 +24,12 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     /// <summary>
     /// Returns why a request with these rights must not continue; <see langword="null"/> if it has those that it needs.
     /// </summary>
-    public static ErrorReply? Denial(AccessRights rights, AccessRights needed)
-    {
-        if (rights.HasFlag(needed))
-        {
-            return null;
-        }
+    public static ErrorReply? Denial(AccessRights rights, AccessRights needed) => rights.HasFlag(needed) ? null : Refusal(rights);
 
-        return rights.HasFlag(AccessRights.NotKnown)
-            ? new(ServerErrorKind.NoLeader, "No cluster leader")
-            : new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
-    }
+    /// <summary>Returns the error for a request whose rights are not enough.</summary>
+    public static ErrorReply Refusal(AccessRights rights) => rights.HasFlag(AccessRights.NotKnown)
+        ? new(ServerErrorKind.NoLeader, "No cluster leader")
+        : new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
 
     /// <summary>Returns the secret of the token in a request, or an empty text if it has no token.</summary>
     public static string SecretOf(IHeaderDictionary headers)
@@ -62,21 +57,33 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     public async ValueTask<AccessRights> RightsOfAsync(
         HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead, bool isChange = false)
     {
-        if (Identify(context, KnownAccess.None) is { Rights: AccessRights.All })
+        Func<Caller, bool>? isAllowed = needed == AccessRights.None || !IsEnabled ? null : caller => caller.Has(needed);
+        return (await CallerOfAsync(context, server, isAllowed, isChange).ConfigureAwait(false)).Rights;
+    }
+
+    /// <summary>Returns the sender, in the same way as <see cref="RightsOfAsync"/> returns its rights.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="server">The server that is asked.</param>
+    /// <param name="isAllowed">Whether a sender may make the request; <see langword="null"/> if everyone may.</param>
+    /// <param name="isChange">Whether a follower also asks before it allows the request.</param>
+    public async ValueTask<Caller> CallerOfAsync(
+        HttpContext context, IOperator server, Func<Caller, bool>? isAllowed, bool isChange)
+    {
+        if (Identify(context, KnownAccess.None) is { Rights: AccessRights.All } manager)
         {
-            return AccessRights.All;
+            return manager;
         }
 
         AccessCopy copy = CopyOf(server);
         await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
         Caller caller = Identify(context, copy.Known);
-        if (needed == AccessRights.None || (copy.IsComplete && caller.Has(needed) && !isChange))
+        if (isAllowed is null || (copy.IsComplete && !isChange && isAllowed(caller)))
         {
-            return caller.Rights;
+            return caller;
         }
 
         await copy.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
-        return copy.IsComplete ? Identify(context, copy.Known).Rights : AccessRights.NotKnown;
+        return copy.IsComplete ? Identify(context, copy.Known) : new(null, AccessRights.NotKnown);
     }
 
     /// <summary>Returns the copy of a server's tokens and policies.</summary>
@@ -109,7 +116,11 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
             rules = rules.With(settings.Policies.GetValueOrDefault(name)).With(cluster.Rules.GetValueOrDefault(name));
         }
 
-        return new(token, token.What.IsManagement ? AccessRights.All : rules.Rights | AccessRights.Valid);
+        return new(token, token.What.IsManagement ? AccessRights.All : rules.Rights | AccessRights.Valid)
+        {
+            Paths = token.What.Policies.SelectMany(name =>
+                settings.Paths.GetValueOrDefault(name, []).Concat(cluster.Paths.GetValueOrDefault(name, []))),
+        };
     }
 
     /// <summary>Logs that a request was denied.</summary>

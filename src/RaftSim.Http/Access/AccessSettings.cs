@@ -20,6 +20,8 @@ internal sealed class AccessSettings
 
     public AccessSettings(AccessOptions options)
     {
+        Paths = options.Policies.ToDictionary(
+            static policy => policy.Key, static policy => PolicyText.ReadPaths(policy.Value), StringComparer.Ordinal);
         foreach ((string name, string text) in options.Policies)
         {
             try
@@ -54,6 +56,9 @@ internal sealed class AccessSettings
 
     /// <summary>The rules of each policy by its name.</summary>
     public IReadOnlyDictionary<string, PolicyRules> Policies => _policies;
+
+    /// <summary>The rules of each policy for the paths of variables.</summary>
+    public IReadOnlyDictionary<string, PathRule[]> Paths { get; }
 
     /// <summary>Returns the hash that identifies a secret.</summary>
     public static byte[] HashOf(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));

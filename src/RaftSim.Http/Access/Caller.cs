@@ -1,3 +1,5 @@
+using RaftSim.Http.Access.Policies;
+
 namespace RaftSim.Http.Access;
 
 /// <summary>The sender of a request.</summary>
@@ -12,6 +14,9 @@ internal sealed record Caller(Stored<StoredToken>? Token, AccessRights Rights)
     /// <summary>Every sender while access control is off.</summary>
     public static Caller Unchecked { get; } = new(
         new("acls-disabled", new([], "ACLs disabled token", false, [], false, default, null)), AccessRights.All);
+
+    /// <summary>The rules of its policies for the paths of variables.</summary>
+    public IEnumerable<PathRule> Paths { get; init; } = [];
 
     /// <summary>Whether the sender has all of these rights.</summary>
     public bool Has(AccessRights needed) => (Rights & needed) == needed;

@@ -37,6 +37,9 @@ internal sealed record KnownAccess
     /// <summary>The rules of each policy.</summary>
     public ImmutableSortedDictionary<string, PolicyRules> Rules { get; private init; } = Empty<PolicyRules>();
 
+    /// <summary>The rules of each policy for the paths of variables.</summary>
+    public ImmutableSortedDictionary<string, PathRule[]> Paths { get; private init; } = Empty<PathRule[]>();
+
     /// <summary>The tokens that expire, the earliest first.</summary>
     public ImmutableSortedSet<Stored<StoredToken>> Expiring { get; private init; } =
         ImmutableSortedSet<Stored<StoredToken>>.Empty.WithComparer(_byEnd);
@@ -90,6 +93,7 @@ internal sealed record KnownAccess
                 PolicyIndex = Later(PolicyIndex, record),
                 Policies = Policies.SetItem(policy.Name, policy),
                 Rules = Rules.SetItem(policy.Name, policy.What.ReadRules()),
+                Paths = Paths.SetItem(policy.Name, PolicyText.ReadPaths(policy.What.Text ?? policy.What.Rules)),
             };
         }
 
@@ -106,7 +110,7 @@ internal sealed record KnownAccess
         if (IsIn(PolicyPrefix, name))
         {
             string policy = name[PolicyPrefix.Length..];
-            return this with { Policies = Policies.Remove(policy), Rules = Rules.Remove(policy) };
+            return this with { Policies = Policies.Remove(policy), Rules = Rules.Remove(policy), Paths = Paths.Remove(policy) };
         }
 
         return IsIn(TokenPrefix, name) && Tokens.TryGetValue(name[TokenPrefix.Length..], out Stored<StoredToken>? token)

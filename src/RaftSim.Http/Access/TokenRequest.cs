@@ -32,7 +32,7 @@ internal sealed record TokenRequest(
             role?.Text("ID") is { Length: > 0 } id ? id : role?.Text("Name"),
             fields.Flag("Global"),
             fields.KindOf("ExpirationTime") is "null" ? null : TimeOf(fields.Text("ExpirationTime")),
-            TtlOf(fields));
+            fields.Span("ExpirationTTL"));
     }
 
     /// <summary>Returns the token to store. Throws <see cref="FormatException"/> with Nomad's words if it is invalid.</summary>
@@ -69,19 +69,6 @@ internal sealed record TokenRequest(
         }
 
         return time == DateTimeOffset.MinValue ? null : time;
-    }
-
-    // Go's clients send the lifetime as text or as nanoseconds.
-    private static Duration TtlOf(RequestFields fields)
-    {
-        const string Field = "ExpirationTTL";
-        string text = fields.KindOf(Field) is "number" ? fields.Number(Field) + "ns" : fields.Text(Field);
-        if (Duration.TryParse(text.Length == 0 ? "0" : text, out Duration ttl, out string reason))
-        {
-            return ttl;
-        }
-
-        throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Shown(text)}");
     }
 
     private string? Problem() => (Type, HasLinks: Policies.Length > 0 || Role is not null) switch

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -48,6 +49,7 @@ internal sealed class ApiServer : IAsyncDisposable
             builder.Services.Configure(configure);
             add?.Invoke(builder.Services);
         });
+        app.MapVariables(server);
         await app.StartAsync();
         return new(app);
     }

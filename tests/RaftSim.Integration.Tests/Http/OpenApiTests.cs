@@ -9,6 +9,7 @@ using RaftSim.Autopilot;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -16,6 +17,7 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class OpenApiTests
 {
     private const string DocumentPath = "/v1/openapi.json";
+    private const string Variable = "/v1/var/{path}";
     private static readonly string[] _methods = ["GET", "PUT", "POST", "DELETE"];
 
     // Goal: the document is valid according to the OpenAPI specification.
@@ -36,6 +38,7 @@ public sealed class OpenApiTests
     public async Task The_document_has_every_route_and_method()
     {
         await using WebApplication app = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
+        app.MapVariables(new FakeOperator());
         string[] routes = [.. ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints)
             .Select(endpoint => endpoint.DisplayName!).Where(name => name.StartsWith('/') && !name.EndsWith('*'))];
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
@@ -58,7 +61,7 @@ public sealed class OpenApiTests
     [InlineData(true)]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), configure: options =>
+        await using LocalCluster cluster = await Quick.StartAsync(3, null, new LoopbackHub(), _ => new VariableStore(), options =>
         {
             if (hasZones)
             {
@@ -76,6 +79,9 @@ public sealed class OpenApiTests
 
         foreach (ApiServer api in new[] { atLeader, atOther })
         {
+            await described.CheckAsync(api, 200, "PUT", Variable, "?lock-acquire", """{"Items":{"k":"v"},"Lock":{"ID":"x"}}""");
+            await described.CheckAsync(api, 200, "GET", Variable, "");
+            await described.CheckAsync(api, 409, "DELETE", Variable, "");
             await described.CheckReadsAsync(api, 200, "", "?pretty", "?stale", "?format=prometheus");
             await described.CheckReadsAsync(api, 0, "?stale=x", "?region=elsewhere", "?type=client");
             await described.CheckAsync(api, 200, "PUT", "/v1/operator/autopilot/configuration", "?cas=1", "{}");
@@ -126,7 +132,7 @@ public sealed class OpenApiTests
 
         public async Task CheckAsync(ApiServer api, int status, string method, string path, string query, string? body = null)
         {
-            Reply reply = await api.SendAsync(method, path + query, body);
+            Reply reply = await api.SendAsync(method, path.Replace("{path}", "a/b", StringComparison.Ordinal) + query, body);
             string what = $"{method} {path}{query}: {reply.Status} {reply.ContentType} {reply.Text}";
             Assert.True(status == 0 || status == reply.Status, what);
             JsonNode operation = Follow(document["paths"]![path]!)[method.ToLowerInvariant()]!;

@@ -13,6 +13,7 @@ using RaftSim.Http;
 using RaftSim.Http.Lab;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -48,6 +49,8 @@ public sealed class RouteFuzzTests
         ("token", """{"Name":"board","Type":"client","Policies":["board"],"Global":false,"ExpirationTTL":"8h"}"""),
         ("token", $$"""{"AccessorID":"{{FakeOperator.IdOf(0)}}","Type":"management","ExpirationTime":"2100-01-01T00:00:00Z"}"""),
         ("policy", """{"Name":"board","Description":"reads","Rules":"operator { policy = \"read\" }"}"""),
+        ("var/", """{"Namespace":"default","Items":{"user":"admin","motto":"caf\u00e9"}}"""),
+        ("var/", """{"Lock":{"ID":"mine","TTL":"10s","LockDelay":1000000000}}"""),
         ("lab", """{"Action":"resume","Server":"s1"}"""),
     ];
 
@@ -60,10 +63,11 @@ public sealed class RouteFuzzTests
     public async Task Every_route_survives_damaged_requests(bool needsTokens, string? token)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            servers: 1, hub: new LoopbackHub(), configure: options => options.RpcHoldTimeout = Duration.Milliseconds(20));
+            1, null, new LoopbackHub(), _ => new VariableStore(), options => options.RpcHoldTimeout = Duration.Milliseconds(20));
         LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await Quick.HealthAsync(cluster, server, state => state.Healthy);
         await using WebApplication app = Create(cluster, server, needsTokens);
+        app.MapVariables(server);
         await app.StartAsync();
         TestServer api = app.GetTestServer();
         JsonNode document = JsonNode.Parse(await ManageAsync(api, "GET", "/v1/openapi.json"))!;
@@ -169,6 +173,9 @@ public sealed class RouteFuzzTests
             _ when allocated > bound => $"{allocated} bytes were allocated",
             _ when isRead && (!mayBeRead || reply.Status == StatusCodes.Status403Forbidden) => "the body was read",
             { Status: < 400 or 429 } or { Status: 404 or 405, Bytes: [] } => null,
+
+            // A conflict shows the current variable.
+            { Status: 409, Bytes: [(byte)'{', ..] } when JsonNode.Parse(reply.Bytes)!["ModifyIndex"] is not null => null,
             _ => isLine ? null : "that is not one clear line",
         };
         if (problem is not null)

@@ -13,7 +13,7 @@ internal static class PolicyText
     /// <summary>Returns the rules of a policy. Throws <see cref="FormatException"/> with one line if it is invalid.</summary>
     public static PolicyRules Read(string text)
     {
-        IReadOnlyList<HclItem> blocks = text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclText.Read(text);
+        IReadOnlyList<HclItem> blocks = BlocksOf(text);
         if (blocks.Count == 0 && text.Length > 0)
         {
             throw new FormatException("the text must have a block, such as operator { policy = \"read\" }");
@@ -31,6 +31,29 @@ internal static class PolicyText
 
         return rules;
     }
+
+    /// <summary>
+    /// Returns the rules of a stored policy for the paths of variables. Version 0.1 did not check them, so a text may have some
+    /// that cannot be read; it then has none. Faults in its other blocks do not matter.
+    /// </summary>
+    public static PathRule[] ReadPaths(string text)
+    {
+        try
+        {
+            return
+            [
+                .. Named(BlocksOf(text), "namespace").SelectMany(static block =>
+                    block is { Labels: [var space], Value.Items: { } body } ? PathsOf(space, body) : []),
+            ];
+        }
+        catch (FormatException)
+        {
+            return [];
+        }
+    }
+
+    private static IReadOnlyList<HclItem> BlocksOf(string text) =>
+        text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclText.Read(text);
 
     private static void CheckKeys(HclItem block, BlockKind kind, bool isRepeated)
     {
@@ -65,23 +88,19 @@ internal static class PolicyText
             throw new FormatException($"{kind.Type}: policy {Shown(policy)} must be read, write or deny");
         }
 
-        if (kind.Type is "namespace" && Named(body, "variables").Any())
+        if (kind.Type is "namespace" && Named(body, "variables").Any() && PathsOf("", body).Count == 0)
         {
-            CheckPaths([.. Named(body, "variables").SelectMany(static variables => Named(
-                variables.Inside ?? throw new FormatException("namespace: variables must be a block"), "path"))]);
+            throw new FormatException("namespace: variables must have a path");
         }
 
         return PolicyRules.Of(kind.Type, policy, kind.Capabilities.Count > 0 ? CapabilitiesOf(kind, body) : []);
     }
 
-    private static void CheckPaths(List<HclItem> paths)
+    private static List<PathRule> PathsOf(string space, IReadOnlyList<HclItem> body)
     {
-        if (paths.Count == 0)
-        {
-            throw new FormatException("namespace: variables must have a path");
-        }
-
-        foreach (HclItem path in paths)
+        List<PathRule> rules = [];
+        foreach (HclItem path in Named(body, "variables").SelectMany(static variables => Named(
+            variables.Inside ?? throw new FormatException("namespace: variables must be a block"), "path")))
         {
             string name = path.Labels is [var first, ..] ? first : "";
             if (name is "" or ['/', ..])
@@ -89,8 +108,10 @@ internal static class PolicyText
                 throw new FormatException($"path {Shown(name)} must have a name that does not start with a slash");
             }
 
-            CapabilitiesOf(BlockKind.Path, path.Inside![0].Inside!);
+            rules.Add(new(space, name, CapabilitiesOf(BlockKind.Path, path.Inside![0].Inside!)));
         }
+
+        return rules;
     }
 
     private static List<string> CapabilitiesOf(BlockKind kind, IReadOnlyList<HclItem> body)

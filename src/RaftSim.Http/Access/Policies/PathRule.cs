@@ -1,0 +1,77 @@
+namespace RaftSim.Http.Access.Policies;
+
+/// <summary>What one <c>path</c> block of a policy allows. Source: Nomad 1.11, "ACL policy specification".</summary>
+internal sealed class PathRule
+{
+    // Nomad matches the namespace and the path as one text.
+    private const char Separator = '\0';
+
+    private readonly string _pattern;
+    private readonly string[] _parts;
+    private readonly PathCapabilities _allows;
+
+    /// <summary>Creates a rule. In both names, <c>*</c> matches any text.</summary>
+    public PathRule(string space, string path, IReadOnlyList<string> capabilities)
+    {
+        _pattern = space + Separator + path;
+        _parts = _pattern.Split('*');
+        _allows = capabilities.Contains("deny", StringComparer.Ordinal)
+            ? PathCapabilities.None
+            : capabilities.Aggregate(PathCapabilities.None, static (all, name) => all | Named(name));
+    }
+
+    // A rule without a star is the closest. Of the others, it is the one with the most other characters.
+    private int Closeness => _parts.Length == 1 ? int.MaxValue : _pattern.Length - _parts.Length;
+
+    /// <summary>Returns what the closest rule allows. Rules with the same pattern add up.</summary>
+    public static PathCapabilities CapabilitiesOf(IEnumerable<PathRule> rules, string space, string path)
+    {
+        string name = space + Separator + path;
+        PathRule? closest = null;
+        PathCapabilities allowed = PathCapabilities.None;
+        foreach (PathRule rule in rules)
+        {
+            int order = closest is null ? 1 : rule.CompareTo(closest);
+            if (order >= 0 && rule.Matches(name))
+            {
+                (closest, allowed) = (rule, order > 0 ? rule._allows : allowed | rule._allows);
+            }
+        }
+
+        return allowed;
+    }
+
+    private static PathCapabilities Named(string capability) => capability switch
+    {
+        "list" => PathCapabilities.List,
+        "read" => PathCapabilities.Read | PathCapabilities.List,
+        "write" => PathCapabilities.Write,
+        "destroy" => PathCapabilities.Destroy,
+        _ => PathCapabilities.None,
+    };
+
+    // Of two patterns that are equally close, Nomad takes the one that sorts last.
+    private int CompareTo(PathRule other) =>
+        Closeness != other.Closeness ? Closeness.CompareTo(other.Closeness) : string.CompareOrdinal(_pattern, other._pattern);
+
+    private bool Matches(ReadOnlySpan<char> name)
+    {
+        if (_parts.Length == 1 || !name.StartsWith(_parts[0], StringComparison.Ordinal))
+        {
+            return name.SequenceEqual(_pattern);
+        }
+
+        foreach (string part in _parts.AsSpan(..^1))
+        {
+            int start = name.IndexOf(part, StringComparison.Ordinal);
+            if (start < 0)
+            {
+                return false;
+            }
+
+            name = name[(start + part.Length)..];
+        }
+
+        return name.EndsWith(_parts[^1], StringComparison.Ordinal);
+    }
+}

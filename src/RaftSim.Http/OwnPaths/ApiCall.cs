@@ -1,0 +1,185 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Http.Access;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Http;
+
+/// <summary>
+/// A request to a path of <see cref="OperatorEndpoints.MapApiPaths"/>. Its body and the state machine are out of reach until the
+/// caller is authorized. A step that fails throws <see cref="BadHttpRequestException"/> or <see cref="FormatException"/>, which
+/// becomes the reply. A handler may throw them, too; the latter means status 400.
+/// </summary>
+public sealed class ApiCall
+{
+    private readonly ApiRequest _request;
+    private readonly AccessControl _access;
+    private readonly BodyReader _bodies;
+    private bool _isAuthorized;
+    private bool _isStale;
+    private LogIndex _queried;
+
+    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies) =>
+        (_request, Name, _access, _bodies) = (request, name, access, bodies);
+
+    /// <summary>The request in ASP.NET.</summary>
+    public HttpContext Context => _request.Context;
+
+    /// <summary>The rest of the path after a mapped one that ends with a slash; otherwise empty.</summary>
+    public string Name { get; }
+
+    /// <summary>Creates an error whose body is one line of text.</summary>
+    /// <param name="status">The status.</param>
+    /// <param name="message">The text. Control characters are escaped, and a long text is shortened.</param>
+    public static IResult Error(int status, string message) => Answer.Error(status, message);
+
+    /// <summary>Creates a reply with JSON, which is indented if the query has <c>pretty</c>.</summary>
+    /// <param name="body">The value.</param>
+    /// <param name="status">The status.</param>
+    /// <param name="contentType">The type of the content, if it is not <c>application/json</c>.</param>
+    public IResult Json(JsonNode body, int status = StatusCodes.Status200OK, string? contentType = null)
+    {
+        Answer answer = Answer.Json(NomadJson.Reply(_request.IsPretty, json => json.Value(body)), status);
+        return answer with { ContentType = contentType ?? answer.ContentType };
+    }
+
+    /// <summary>
+    /// Returns the first value of a parameter of the query: empty if it has no value, and <see langword="null"/> if it is absent.
+    /// </summary>
+    /// <param name="name">The name, whose case matters.</param>
+    public string? Parameter(string name) => _request.Query.First(name);
+
+    /// <summary>Sets the header <c>X-Nomad-Index</c>.</summary>
+    /// <param name="index">The index of the last change to what the reply shows.</param>
+    public void SetIndex(LogIndex index) => BlockingRead.SetIndex(_request, index);
+
+    /// <summary>Returns the caller, or ends the call if it lacks the right or asks for another region.</summary>
+    /// <param name="isAllowed">Decides for a caller with a valid token or none. It may be asked twice.</param>
+    public async Task<ApiCaller> AuthorizeAsync(Func<ApiCaller, bool> isAllowed)
+    {
+        ArgumentNullException.ThrowIfNull(isAllowed);
+        _isAuthorized = false;
+        if (ApiCalls.Refusal(_request) is { } refusal)
+        {
+            throw refusal.ToException();
+        }
+
+        bool IsAllowed(Caller caller) => caller.Has(AccessRights.Valid) && isAllowed(new(caller));
+        Caller caller = await _access.CallerOfAsync(Context, _request.Server, IsAllowed, !_isStale).ConfigureAwait(false);
+        _isAuthorized = IsAllowed(caller);
+        return _isAuthorized
+            ? new(caller)
+            : throw ApiRequest.AnswerTo(AccessControl.Refusal(caller.Rights)).ToException();
+    }
+
+    /// <summary>Reads the body, which must be a JSON object within the limits of the API.</summary>
+    /// <param name="type">The name of the object's type, for errors.</param>
+    public Task<RequestFields> ReadBodyAsync(string type)
+    {
+        RequireAuthorized();
+        return _bodies.ReadAsync(Context, body => body.FindJson(out ReadOnlySpan<byte> json) is { } failure
+            ? throw failure.ToException()
+            : new RequestFields(json, type));
+    }
+
+    /// <summary>Has a command applied, as <see cref="RaftClient.ApplyWithIndexAsync"/> does.</summary>
+    /// <param name="command">The command. It must not change afterwards.</param>
+    public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => AskAsync<CommandReply>(new ProposeRequest(command));
+
+    /// <summary>Asks the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.</summary>
+    /// <param name="query">The query. It must not change afterwards.</param>
+    public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
+    {
+        QueryReply reply = await AskAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
+        _queried = reply.Index;
+        return reply.Result;
+    }
+
+    /// <summary>
+    /// Answers a read with Nomad's parameters and headers. With <c>index</c>, it reads again after each relevant event, until the
+    /// index of the reply is higher or <c>wait</c> is over. The caller is authorized before each read and after each wait.
+    /// </summary>
+    /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
+    /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the reply with the index of its last change.</param>
+    /// <param name="isRelevant">Whether an event that the state machine has published can change the reply.</param>
+    public async Task<IResult> ReadAsync(
+        Func<ApiCaller, bool> isAllowed,
+        Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
+        Func<ReadOnlyMemory<byte>, bool> isRelevant)
+    {
+        ArgumentNullException.ThrowIfNull(read);
+        ArgumentNullException.ThrowIfNull(isRelevant);
+        if (!ReadOptions.TryRead(_request.Query, out _isStale, out string error))
+        {
+            return Error(StatusCodes.Status400BadRequest, error);
+        }
+
+        (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
+        using CancellationTokenSource ended = BlockingRead.EndOf(Context);
+        ended.CancelAfter(wait);
+        (IResult reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false)).ConfigureAwait(false);
+
+        // An index only falls when an archive is restored, which the caller must learn, too.
+        for (LogIndex first = index; after > 0 && index.Value <= after && index >= first;)
+        {
+            bool hasChanged = await WaitForChangeAsync(isRelevant, ended.Token).ConfigureAwait(false);
+            ApiCaller caller = await AuthorizeAsync(isAllowed).ConfigureAwait(false);
+            if (!hasChanged)
+            {
+                break;
+            }
+
+            (reply, index) = await read(caller).ConfigureAwait(false);
+        }
+
+        SetIndex(LogIndex.Max(index, new(1)));
+        await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
+        return reply;
+    }
+
+    // Returns false if the time is over first.
+    private async Task<bool> WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken ended)
+    {
+        try
+        {
+            return await new RaftClient(_request.Server).WatchAsync(_queried, ended)
+                .AnyAsync(batch => batch.Events.Any(isRelevant), ended).ConfigureAwait(false);
+        }
+        catch (RaftRequestException e) when (e.Error == RaftRequestError.EventsLost)
+        {
+            return !ended.IsCancellationRequested;
+        }
+        catch (RaftRequestException e)
+        {
+            throw new BadHttpRequestException(e.Message, StatusCodes.Status500InternalServerError, e);
+        }
+        catch (OperationCanceledException) when (!Context.RequestAborted.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    private async Task<TReply> AskAsync<TReply>(ServerRequest question)
+        where TReply : ServerReply
+    {
+        RequireAuthorized();
+        if (question.SizeProblem() is { } problem)
+        {
+            throw new BadHttpRequestException(problem, StatusCodes.Status413PayloadTooLarge);
+        }
+
+        ServerReply reply = await _request.Server.RequestAsync(question, Context.RequestAborted).ConfigureAwait(false);
+        return reply is ErrorReply error
+            ? throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError)
+            : (TReply)reply;
+    }
+
+    private void RequireAuthorized()
+    {
+        if (!_isAuthorized)
+        {
+            throw new InvalidOperationException($"the handler must first call {nameof(AuthorizeAsync)} or {nameof(ReadAsync)}");
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Http;
+
+/// <summary>Serves the paths that a program adds beside the operator API.</summary>
+/// <param name="calls">The steps that all endpoints share.</param>
+/// <param name="bodies">Reads the bodies of requests.</param>
+internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
+{
+    /// <summary>Adds a path. It names no rights, because only its handler knows them.</summary>
+    public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler) => group.Serve(
+        path, context => calls.ServeAsync(context, request => AnswerAsync(request, path, handler)), AccessRights.None);
+
+    private async Task<Answer> AnswerAsync(ApiRequest request, string path, Func<ApiCall, Task<IResult>> handler)
+    {
+        HttpRequest http = request.Context.Request;
+        if (http.Path.Value!.Contains("//", StringComparison.Ordinal))
+        {
+            // As in Go's web server, a name never has an empty part.
+            string[] parts = (http.PathBase + http.Path).ToUriComponent().Split('/', StringSplitOptions.RemoveEmptyEntries);
+            return Answer.Redirect($"/{string.Join('/', parts)}{(http.Path.Value.EndsWith('/') ? "/" : "")}{http.QueryString}");
+        }
+
+        // ASP.NET decodes every character but the slash.
+        string name = path.EndsWith('/')
+            ? AccessCalls.NameIn(request, path).Replace("%2F", "/", StringComparison.OrdinalIgnoreCase)
+            : "";
+        try
+        {
+            return Answer.Of(await handler(new(request, name, calls.Access, bodies)).ConfigureAwait(false));
+        }
+        catch (BadHttpRequestException e)
+        {
+            return Answer.Error(e.StatusCode, e.Message);
+        }
+        catch (FormatException e)
+        {
+            return Answer.Error(StatusCodes.Status400BadRequest, e.Message);
+        }
+    }
+}

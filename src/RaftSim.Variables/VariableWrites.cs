@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Http;
+using RaftSim.Server;
+using static RaftSim.Variables.NomadForm;
+
+namespace RaftSim.Variables;
+
+/// <summary>Turns a request into a command, and its answer into Nomad's reply.</summary>
+internal static class VariableWrites
+{
+    private const string Acquire = "lock-acquire";
+    private const string Renew = "lock-renew";
+    private const string Release = "lock-release";
+
+    /// <summary><c>PUT</c> or <c>POST /v1/var/PATH</c>.</summary>
+    public static async Task<IResult> PutAsync(ApiCall call)
+    {
+        string? operation = Array.FindAll([Acquire, Renew, Release], name => call.Parameter(name) is not null) switch
+        {
+            [] => null,
+            [var one] when call.Parameter("cas") is null or "" => one,
+            [_] => throw new FormatException("CAS can't be used with lock operations"),
+            _ => throw new FormatException("multiple lock operations"),
+        };
+        ApiCaller caller = await AuthorizeAsync(call, PathCapabilities.Write).ConfigureAwait(false);
+        RequestFields body = await call.ReadBodyAsync("VariableDecrypted").ConfigureAwait(false);
+        string space = operation is not Renew && body.Text("Namespace") is { Length: > 0 } named ? named : NamespaceOf(call);
+        return await ApplyAsync(call, caller, space, CommandOf(call, operation, body)).ConfigureAwait(false);
+    }
+
+    /// <summary><c>DELETE /v1/var/PATH</c>.</summary>
+    public static async Task<IResult> DeleteAsync(ApiCall call)
+    {
+        DeleteVariable command = new(call.Name, CasOf(call));
+        ApiCaller caller = await AuthorizeAsync(call, PathCapabilities.Destroy).ConfigureAwait(false);
+        return await ApplyAsync(call, caller, NamespaceOf(call), command).ConfigureAwait(false);
+    }
+
+    // The body is not read yet, and may name the default namespace in place of the query's.
+    private static async Task<ApiCaller> AuthorizeAsync(ApiCall call, PathCapabilities needed)
+    {
+        try
+        {
+            return await call.AuthorizeAsync(caller =>
+                caller.May(needed, Default, call.Name) && caller.May(needed, NamespaceOf(call), call.Name)).ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException) when (call.Parameter(Renew) is null)
+        {
+            call.SetIndex(LogIndex.Zero);
+            throw;
+        }
+    }
+
+    private static VariableCommand CommandOf(ApiCall call, string? operation, RequestFields body)
+    {
+        // A body may be an earlier reply. Its other members have no effect, but must have the right types.
+        body.Text("Path");
+        Array.ForEach(["CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"], name => body.Number(name));
+
+        IReadOnlyDictionary<string, string>? items = body.Map("Items");
+        RequestFields? given = body.Fields("Lock");
+        (string id, Duration ttl, Duration delay) =
+            given is null ? ("", default, default) : (given.Text("ID"), given.Span("TTL"), given.Span("LockDelay"));
+        LockTerms usual = VariableRules.DefaultTerms(id.Length > 0 ? id : NewLockId());
+        return operation switch
+        {
+            Acquire => new AcquireLock(
+                call.Name,
+                items ?? new Dictionary<string, string>(StringComparer.Ordinal),
+                usual with { Ttl = ttl == default ? usual.Ttl : ttl, Delay = delay == default ? usual.Delay : delay }),
+            Renew => id.Length > 0
+                ? new RenewLock(call.Name, id)
+                : throw new BadHttpRequestException("missing lock ID", StatusCodes.Status500InternalServerError),
+            Release when id.Length > 0 && items is not null =>
+                throw Invalid(call, "lock release operation doesn't take variable items"),
+            Release => new ReleaseLock(call.Name, id),
+            _ when items is not { Count: > 0 } => throw new FormatException("variable missing required Items object"),
+            _ when ttl != default || delay != default => throw Invalid(call, "variable should not contain lock definition"),
+            _ => new SetVariable(call.Name, items, CasOf(call), given is null ? null : usual.Id),
+        };
+    }
+
+    private static string NewLockId() => new Guid(RandomNumberGenerator.GetBytes(16)).ToString();
+
+    private static ulong? CasOf(ApiCall call) => call.Parameter("cas") switch
+    {
+        null or "" => null,
+        var text when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong index) => index,
+        var text => throw new FormatException($"can not parse cas: strconv.ParseUint: parsing {VariableRules.Quoted(text)}: "
+            + (text.All(char.IsAsciiDigit) ? "value out of range" : "invalid syntax")),
+    };
+
+    // Nomad puts the status before the text of these errors.
+    private static FormatException Invalid(ApiCall call, string problem)
+    {
+        call.SetIndex(LogIndex.Zero);
+        return new("RPC Error:: 400," + problem);
+    }
+
+    private static async Task<IResult> ApplyAsync(ApiCall call, ApiCaller caller, string space, VariableCommand command)
+    {
+        if (VariableRules.ProblemOf(command) is { } problem)
+        {
+            throw Invalid(call, problem);
+        }
+
+        if (space is not Default)
+        {
+            return ReplyTo(call, caller, space, command, AnswerOfOtherNamespace(call, space, command), LogIndex.Zero);
+        }
+
+        CommandReply reply = await call.ApplyAsync(VariableJson.Serializer.ToBytes(command)).ConfigureAwait(false);
+        return ReplyTo(call, caller, space, command, VariableJson.Serializer.Read<VariableAnswer>(reply.Result), reply.Index);
+    }
+
+    // Every other namespace is empty, and stays so.
+    private static VariableAnswer AnswerOfOtherNamespace(ApiCall call, string space, VariableCommand command) => command switch
+    {
+        DeleteVariable delete => new(delete.Cas > 0 ? Outcome.Conflict : Outcome.Done),
+        RenewLock or ReleaseLock => new(Outcome.NotFound),
+        _ when space is "*" => throw Invalid(call, "can not target wildcard (\"*\")namespace"),
+        _ => throw new FormatException($"namespace {VariableRules.Quoted(space)} does not exist: only \"{Default}\" does"),
+    };
+
+    private static IResult ReplyTo(
+        ApiCall call, ApiCaller caller, string space, VariableCommand command, VariableAnswer answer, LogIndex index)
+    {
+        if (command is not RenewLock && (command, answer.Outcome) is not (AcquireLock or ReleaseLock, Outcome.Locked))
+        {
+            call.SetIndex(answer.Outcome is Outcome.Done ? index : new(answer.Variable?.Modified.Index ?? 0));
+        }
+
+        return (answer.Outcome, command) switch
+        {
+            (Outcome.Done, DeleteVariable) => Results.NoContent(),
+            (Outcome.Done, SetVariable set) => call.Json(JsonOf(answer.Variable! with { Items = set.Items })),
+            (Outcome.Done, AcquireLock acquire) => call.Json(JsonOf(answer.Variable! with { Items = acquire.Items })),
+            (Outcome.Done, _) => call.Json(JsonOf(answer.Variable!)),
+            (Outcome.NotFound, _) => Failure(StatusCodes.Status404NotFound, "variable doesn't exist"),
+            (Outcome.NotLocked, _) => Failure(StatusCodes.Status409Conflict, "variable doesn't hold a lock"),
+            (_, RenewLock) => Failure(StatusCodes.Status409Conflict, "attempting to modify locked variable"),
+            _ => Conflict(call, caller, space, answer.Variable ?? Variable.Named(call.Name)),
+        };
+
+        // Nomad gives these errors their status only for a renewal.
+        IResult Failure(int status, string text) =>
+            ApiCall.Error(command is RenewLock ? status : StatusCodes.Status500InternalServerError, text);
+    }
+
+    // The id of a lock would let the caller act as its holder. Nomad labels this JSON as text.
+    private static IResult Conflict(ApiCall call, ApiCaller caller, string space, Variable current)
+    {
+        Variable shown = current with
+        {
+            Items = caller.May(PathCapabilities.Read, space, current.Path) ? current.Items : null,
+            Lock = current.Lock is { } held && !caller.IsManagement
+                ? held with { Terms = held.Terms with { Id = "" } }
+                : current.Lock,
+        };
+        return call.Json(JsonOf(shown, space), StatusCodes.Status409Conflict, "text/plain; charset=utf-8");
+    }
+}

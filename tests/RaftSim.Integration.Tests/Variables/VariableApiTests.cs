@@ -1,0 +1,181 @@
+using System.Text.Json.Nodes;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Variables;
+using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
+
+namespace RaftSim.Integration.Tests.Variables;
+
+/// <summary>The paths of variables, on real servers without access control.</summary>
+public sealed class VariableApiTests
+{
+    private const string Blue = """{"Items":{"sky":"<blue>\n","Sky":"é"}}""";
+    private const string Index = "X-Nomad-Index";
+
+    // Goal: what is written through one follower wakes a reader on the other, and survives the leader, with its lock.
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task Variables_work_through_followers_and_outlive_the_leader(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
+        WaitingServer waiting = new(followers[1]);
+        await using ApiServer one = await ApiServer.StartAsync(followers[0]);
+        await using ApiServer other = await ApiServer.StartAsync(waiting);
+
+        Task<Reply> watch = other.SendAsync("GET", "/v1/var/app/db?index=1");
+        await waiting.NextWaitAsync();
+        Reply written = await one.SendAsync("PUT", "/v1/var/app/db?cas=0", Blue);
+        Assert.Contains("""
+            "Items":{"Sky":"é","sky":"<blue>\n"}
+            """, written.Text, StringComparison.Ordinal);
+        Reply woken = await watch.WaitAsync(Quick.SafetyNet);
+        Assert.Equal((written.Text, TextOf(written, "ModifyIndex")), (woken.Text, woken.Header(Index)));
+        Reply locked = await one.SendAsync("PUT", "/v1/var/boss?lock-acquire", """{"Lock":{"TTL":"1h"}}""");
+
+        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(written.Text, (await other.SendAsync("GET", "/v1/var/app%2Fdb")).Text);
+        Assert.Equal(409, (await other.SendAsync("PUT", "/v1/var/boss?lock-acquire", "{}")).Status);
+        Assert.Equal(locked.Text, (await other.SendAsync("PUT", "/v1/var/boss?lock-renew", locked.Text)).Text);
+        Assert.Equal(200, (await other.SendAsync("PUT", "/v1/var/boss?lock-release", locked.Text)).Status);
+        Assert.Equal(204, (await other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip"))).Status);
+    }
+
+    // Goal: each mistake gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
+    [Fact]
+    public async Task Mistakes_get_the_status_and_text_of_Nomad()
+    {
+        const string Mine = """{"Lock":{"ID":"mine"}}""";
+        const string Other = """{"Lock":{"ID":"other"}}""";
+        (string Request, string? Body, int Status, string Text)[] cases =
+        [
+            ("GET var/b", null, 404, "variable not found"),
+            ("GET var/a?namespace=x", null, 404, "variable not found"),
+            ("GET vars?namespace=x", null, 200, "[]"),
+            ("GET var/", null, 400, "missing variable path"),
+            ("GET var/a?index=x", null, 400, "Invalid index"),
+            ("GET var/a?region=x", null, 500, "No path to region"),
+            ("GET vars?filter=x", null, 400, "filter is not supported"),
+            ("PATCH var/a", Blue, 400, "Invalid method"),
+            ("PUT vars", Blue, 405, "Invalid method"),
+            ("PUT var/b//c", Blue, 307, ""),
+            ("PUT var/b", null, 400, "Request body is empty"),
+            ("PUT var/b", "{}", 400, "variable missing required Items object"),
+            ("PUT var/b", """{"Items":{"k":1}}""", 400, "number into Go struct field VariableDecrypted.Items of type string"),
+            ("PUT var/b", $$$"""{"Items":{"k":"{{{new string('é', 32_768)}}}"}}""", 400, "limited to 64KiB"),
+            ("PUT var/b", """{"Items":{"k":""},"Lock":{"TTL":"20s"}}""", 400, "should not contain lock definition"),
+            ("PUT var/b", """{"Items":{"k":""},"Namespace":"x"}""", 400, "namespace \"x\" does not exist"),
+            ("PUT var/b", """{"Items":{"k":""},"ModifyIndex":"1"}""", 400, "cannot unmarshal string"),
+            ("PUT var/b?namespace=*", Blue, 400, "can not target wildcard"),
+            ("PUT var/b.c", Blue, 400, "invalid path \"b.c\""),
+            ($"PUT var/{new string('b', 129)}", Blue, 400, "invalid path"),
+            ("PUT var/nomad", Blue, 400, "reserved top-level directory"),
+            ("PUT var/nomad/job-templates/a/b", Blue, 400, "reserved directory path"),
+            ("PUT var/a?cas=-1", Blue, 400, "can not parse cas"),
+            ("PUT var/a?cas=0", Blue, 409, "\"Items\":{\"Sky\""),
+            ("DELETE var/b?cas=1", null, 409, "\"ModifyIndex\":0"),
+            ("DELETE var/a?namespace=x", null, 204, ""),
+            ("DELETE var/l", null, 409, "\"ModifyIndex\":0"),
+            ("PUT var/b?lock-acquire&lock-renew", "{}", 400, "multiple lock operations"),
+            ("PUT var/b?lock-acquire&cas=0", "{}", 400, "CAS can't be used"),
+            ("PUT var/b?lock-acquire", """{"Lock":{"TTL":9e9}}""", 400, "TTL must be between"),
+            ("PUT var/b?lock-acquire", """{"Lock":{"TTL":"24h1s"}}""", 400, "TTL must be between"),
+            ("PUT var/b?lock-acquire", """{"Lock":{"LockDelay":"-1s"}}""", 400, "must be positive"),
+            ("PUT var/b?lock-renew", Mine, 404, "variable doesn't exist"),
+            ("PUT var/a?lock-renew", Mine, 409, "variable doesn't hold a lock"),
+            ("PUT var/l?lock-renew", Other, 409, "attempting to modify locked variable"),
+            ("PUT var/l?lock-release", Other, 409, "\"ModifyIndex\":0"),
+            ("PUT var/l?lock-release", "{}", 400, "missing lock information"),
+            ("PUT var/a?lock-release", Mine, 500, "variable doesn't hold a lock"),
+        ];
+        await using ServerHost host = await AloneAsync();
+        await using ApiServer api = await ApiServer.StartAsync(host);
+        await api.SendAsync("PUT", "/v1/var/a", Blue);
+        await api.SendAsync("PUT", "/v1/var/l?lock-acquire", Mine);
+        Reply before = await api.SendAsync("GET", "/v1/vars");
+
+        await Assert.AllAsync(cases, async one =>
+        {
+            Reply reply = await api.SendAsync(one.Request.Split(' ')[0], "/v1/" + one.Request.Split(' ')[1], one.Body);
+            Assert.Contains(one.Text, reply.Text, StringComparison.Ordinal);
+            Assert.Equal(one.Status, reply.Status);
+        });
+
+        Reply after = await api.SendAsync("GET", "/v1/vars?namespace=*");
+        Assert.Equal(("a l", before.Text, before.Header(Index)), (AllOf(after, "Path"), after.Text, after.Header(Index)));
+    }
+
+    // Goal: the largest variable fits into a command however it is escaped, and broken text is mended as Go does.
+    [Fact]
+    public async Task Any_text_within_the_limit_is_stored()
+    {
+        await using ServerHost host = await AloneAsync();
+        await using ApiServer api = await ApiServer.StartAsync(host);
+        string large = new('\u0001', 65_535);
+        await api.SendAsync("PUT", "/v1/var/nomad/jobs", $"{new JsonObject { ["items"] = new JsonObject { ["k"] = large } }}");
+        await api.SendAsync("PUT", "/v1/var/odd", """{"Items":{"\ud800":"a","\ud801":null}}""");
+
+        Assert.Equal(large, (string?)JsonNode.Parse((await api.SendAsync("GET", "/v1/var/nomad/jobs")).Bytes)!["Items"]!["k"]);
+        Assert.Contains("{\"\uFFFD\":\"\"}", (await api.SendAsync("GET", "/v1/var/odd")).Text, StringComparison.Ordinal);
+    }
+
+    // Goal: a waiting read is not repeated for other paths or for a renewal, and ends with its old index when its time is over.
+    [Theory]
+    [InlineData("var/app/db", 404)]
+    [InlineData("vars?prefix=app/", 200)]
+    public async Task A_read_is_woken_only_by_its_own_paths(string target, int statusWhenDeleted)
+    {
+        await using ServerHost host = await AloneAsync();
+        WaitingServer waiting = new(host);
+        await using ApiServer api = await ApiServer.StartAsync(waiting);
+        Reply locked = await api.SendAsync("PUT", "/v1/var/app/db?lock-acquire", "{}");
+        string path = $"/v1/{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}index=";
+
+        Task<Reply> watch = api.SendAsync("GET", path + locked.Header(Index));
+        await waiting.NextWaitAsync();
+        await api.SendAsync("PUT", "/v1/var/app/db?lock-renew", locked.Text);
+        await api.SendAsync("PUT", "/v1/var/app", Blue);
+        await waiting.NextWaitAsync();
+        Reply released = await api.SendAsync("PUT", "/v1/var/app/db?lock-release", locked.Text);
+        Assert.Equal((released.Header(Index), 2), ((await watch.WaitAsync(Quick.SafetyNet)).Header(Index), waiting.Queries));
+        Assert.Equal(released.Header(Index), (await api.SendAsync("GET", $"{path}999&wait=1ms")).Header(Index));
+
+        watch = api.SendAsync("GET", path + released.Header(Index));
+        Reply deleted = await api.SendAsync("DELETE", "/v1/var/app/db");
+        Reply woken = await watch.WaitAsync(Quick.SafetyNet);
+        Assert.Equal((statusWhenDeleted, deleted.Header(Index)), (woken.Status, woken.Header(Index)));
+    }
+
+    // Goal: a reader learns of a restore, although the restored variable has a lower index than the one that it knows.
+    [Fact]
+    public async Task A_restore_wakes_a_reader()
+    {
+        await using ServerHost host = await AloneAsync();
+        WaitingServer waiting = new(host);
+        await using ApiServer api = await ApiServer.StartAsync(waiting);
+        Reply saved = await api.SendAsync("PUT", "/v1/var/a", Blue);
+        await using MemoryStream archive = new();
+        await new RaftClient(host).SaveAsync(archive);
+        Reply later = await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"sky":"grey"}}""");
+
+        Task<Reply> watch = api.SendAsync("GET", $"/v1/var/a?index={later.Header(Index)}");
+        await waiting.NextWaitAsync();
+        await new RaftClient(host).RestoreAsync(archive);
+
+        Assert.Equal(saved.Text, (await watch.WaitAsync(Quick.SafetyNet)).Text);
+    }
+
+    /// <summary>Starts a single server with variables, and waits until it leads.</summary>
+    internal static async Task<ServerHost> AloneAsync()
+    {
+        ServerHost host = Quick.Alone(new VariableStore());
+        await host.StartAsync();
+        await new RaftClient(host).QueryAsync<VariableQuery, FoundVariables>(new ReadVariable(""), VariableJson.Serializer);
+        return host;
+    }
+}

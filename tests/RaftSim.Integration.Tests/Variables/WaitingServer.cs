@@ -1,0 +1,32 @@
+using System.Threading.Channels;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Variables;
+
+/// <summary>Counts the queries to a server, and reports when a caller begins to wait for events.</summary>
+internal sealed class WaitingServer(IOperator server) : IOperator
+{
+    private readonly Channel<bool> _waits = Channel.CreateUnbounded<bool>();
+    private int _queries;
+
+    public string Name => server.Name;
+
+    public string Region => server.Region;
+
+    public int Queries => Volatile.Read(ref _queries);
+
+    public Task NextWaitAsync() => _waits.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+
+    public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+    {
+        Interlocked.Add(ref _queries, request is QueryRequest ? 1 : 0);
+        if (request.GetType().Name is "WatchRequest")
+        {
+            _waits.Writer.TryWrite(true);
+        }
+
+        return server.RequestAsync(request, cancellationToken);
+    }
+}
