@@ -64,16 +64,20 @@ internal sealed class MembershipApi(ApiCalls calls)
             return Answer.Error(StatusCodes.Status400BadRequest, "invalid prune value");
         }
 
-        RaftConfigurationServer? found = null;
+        ServerLabel? found = null;
         Answer answer = await AskAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
         {
-            found = reply.Servers.Concat(reply.Absent)
-                .FirstOrDefault(server => IsNamed(server, node, request.Server.Region));
-            return Answer.Empty(StatusCodes.Status200OK);
+            // A server that was replaced stays among the absent ones, so a name means its successor.
+            ServerChoice choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
+            choice = choice.IsUnknown ? new(node, NamedPeer.LabelsOf(reply.Absent, request.Server.Region)) : choice;
+            found = choice.Server;
+            return found is null && !choice.IsUnknown
+                ? Answer.Error(StatusCodes.Status400BadRequest, choice.Problem)
+                : Answer.Empty(StatusCodes.Status200OK);
         }).ConfigureAwait(false);
         return found is null ? answer : await AskAsync(
             request,
-            new RemoveServerRequest(found.Id.Value, null) { OnlyFailed = true },
+            new RemoveServerRequest(found.Id, null) { OnlyFailed = true },
             (DoneReply _) => answer,
             failure => failure.Kind == ServerErrorKind.NotFound ? answer : null).ConfigureAwait(false);
     });
@@ -91,10 +95,6 @@ internal sealed class MembershipApi(ApiCalls calls)
             : answer(request));
 
     private static string Also(string text, string more) => text.Length == 0 ? more : $"{text}; {more}";
-
-    private static bool IsNamed(RaftConfigurationServer server, string node, string region) =>
-        string.Equals(server.Node, node, StringComparison.Ordinal)
-        || string.Equals(server.Node, $"{node}.{region}", StringComparison.Ordinal);
 
     private static Answer Reply(ApiRequest request, JoinReply reply) => Json(request, json =>
     {

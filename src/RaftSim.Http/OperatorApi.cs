@@ -60,14 +60,15 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
     private Task RaftPeerAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
-        "DELETE" => RemovePeerAsync(request),
+        "DELETE" => NamedPeer.ServeAsync(request, toRemove: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
     private Task TransferLeadershipAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
-        "PUT" or "POST" => TransferAsync(request),
+        "PUT" or "POST" => NamedPeer.ServeAsync(
+            request, toRemove: false, id => TransferAsync(request, new(id, null)), TransferAsync),
         _ => Task.FromResult(WrongMethod),
     });
 
@@ -138,26 +139,24 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
             return BadRequest("Must specify only one of ?id or ?address");
         }
 
-        return AskAsync(request, new RemoveServerRequest(id, address), (DoneReply _) =>
-            Answer.Empty(StatusCodes.Status200OK));
+        return RemoveAsync(request, id, address);
     }
 
-    private static async Task<Answer> TransferAsync(ApiRequest request)
-    {
-        if (!TransferTarget.TryRead(request.Query, out TransferLeadershipRequest question, out string error))
-        {
-            return Answer.Error(StatusCodes.Status400BadRequest, error);
-        }
+    private static Task<Answer> RemoveAsync(ApiRequest request, string? id, string? address) =>
+        AskAsync(request, new RemoveServerRequest(id, address), (DoneReply _) => Answer.Empty(StatusCodes.Status200OK));
 
-        return await AskAsync(
-            request,
-            question,
-            (TransferLeadershipReply reply) => Answer.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
+    private static Task<Answer> TransferAsync(ApiRequest request) =>
+        TransferTarget.TryRead(request.Query, out TransferLeadershipRequest question, out string error)
+            ? TransferAsync(request, question)
+            : BadRequest(error);
 
-            // This is the only error to which Nomad assigns a code. Errors with a code keep their text when servers forward them.
-            failure => failure.Kind == ServerErrorKind.NotFound
-                ? Answer.Error(StatusCodes.Status400BadRequest, failure.Text) : null).ConfigureAwait(false);
-    }
+    private static Task<Answer> TransferAsync(ApiRequest request, TransferLeadershipRequest question) => AskAsync(
+        request,
+        question,
+        (TransferLeadershipReply reply) => Answer.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
+
+        // This is the only error to which Nomad assigns a code. Errors with a code keep their text when servers forward them.
+        failure => failure.Kind == ServerErrorKind.NotFound ? Answer.Error(StatusCodes.Status400BadRequest, failure.Text) : null);
 
     // Checks the body before cas, and both before it queries the cluster.
     private async Task<Answer> SetAutopilotConfigurationAsync(ApiRequest request)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
 
@@ -11,14 +12,11 @@ internal static class JoinAndLeaveCommands
 {
     private static readonly Argument<string[]> _addresses = new("address")
     {
-        Description = "The Raft address of a server, HOST:PORT.",
+        Description = "The Raft address of a server, HOST:PORT, or the name or id of one that 'server members' lists.",
         Arity = ArgumentArity.OneOrMore,
     };
 
-    private static readonly Argument<string> _node = new("node")
-    {
-        Description = "The name of the server, such as s3 or s3.global.",
-    };
+    private static readonly Argument<string?> _node = KnownServers.Argument(ArgumentArity.ExactlyOne);
 
     private static readonly Option<bool> _prune =
         ApiOptions.Flag("prune", "Has no effect; accepted for compatibility with Nomad.");
@@ -44,9 +42,10 @@ internal static class JoinAndLeaveCommands
     private static async Task<int> JoinAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error joining: ";
-        string query = string.Join('&', parsed.GetValue(_addresses)!.Select(static address =>
-            "address=" + Uri.EscapeDataString(address)));
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        string[] given = parsed.GetValue(_addresses)!;
+        var members = Array.TrueForAll(given, HasPort) ? [] : await KnownServers.MembersAsync(client, Failure, cancellation);
+        string query = string.Join('&', given.Select(text => "address=" + Uri.EscapeDataString(AddressOf(text))));
         JsonObject reply = await client.AskObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
         string error = $"{reply["error"]}";
         if (error.Length > 0)
@@ -62,18 +61,45 @@ internal static class JoinAndLeaveCommands
         }
 
         return 0;
+
+        static bool HasPort(string text) => text.Contains(':', StringComparison.Ordinal);
+
+        // For Nomad, a word that means no member is a host name.
+        string AddressOf(string text)
+        {
+            ServerChoice choice = new(text, members.Select(static member => member.Label));
+            return HasPort(text) || choice.IsUnknown ? text : members.First(one => one.Label == choice.Require(Failure)).Join;
+        }
     }
 
     private static async Task<int> ForceLeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         string node = parsed.GetValue(_node)!;
+        string failure = $"Error force-leaving server {node}: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        ServerLabel[] members =
+            [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(static member => member.Label)];
+        ServerChoice choice = new(node, members);
+        if (!choice.IsUnknown)
+        {
+            // Nomad and older servers know only the member name.
+            ServerLabel server = choice.Require(failure);
+            node = new ServerChoice(server.Node, members).Server == server ? server.Node : server.Id;
+        }
+
         await client.AskAsync(
             HttpMethod.Put,
             $"/v1/agent/force-leave?node={Uri.EscapeDataString(node)}" + (parsed.GetValue(_prune) ? "&prune=1" : ""),
             null,
-            $"Error force-leaving server {node}: ",
+            failure,
             cancellation);
+
+        // As in Nomad, this is no error: a script may repeat the command after the server has gone.
+        if (choice.IsUnknown && members.Length > 0)
+        {
+            terminal.Error.WriteLine($"Warning: {CommandLine.LineOf(choice.Problem)}");
+        }
+
         return 0;
     }
 

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftSim.Cli.Output;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
 
@@ -8,6 +10,7 @@ namespace RaftSim.Cli.Commands;
 internal static class OperatorCommand
 {
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");
+    private static readonly Argument<string?> _server = KnownServers.Argument(ArgumentArity.ZeroOrOne);
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal) => new("operator", "Inspects and manages a running cluster.")
@@ -28,32 +31,49 @@ internal static class OperatorCommand
     {
         Command command = ApiOptions.AddTo(new("explain", "Explains each server's health, what autopilot will or will not do "
             + "next, and what it has done so far. Any server forwards the request to the leader.\n\n"
-            + "Example:\n"
-            + "  raftsim operator autopilot explain") { _json });
-        command.SetAction((parsed, cancellation) => ExplainAsync(
-            ApiOptions.Connect(parsed, terminal), parsed.GetValue(_json), ApiOptions.Show(parsed, terminal), cancellation));
+            + "Examples:\n"
+            + "  raftsim operator autopilot explain\n"
+            + "  raftsim operator autopilot explain s3") { _server, _json });
+        command.SetAction((parsed, cancellation) => ExplainAsync(parsed, terminal, cancellation));
         return command;
     }
 
-    private static async Task<int> ExplainAsync(
-        OperatorClient connected, bool asJson, Terminal terminal, CancellationToken cancellation)
+    private static async Task<int> ExplainAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        using OperatorClient client = connected;
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         string answer = await client.GetAsync("/v1/operator/autopilot/explain", cancellation);
-        if (asJson)
-        {
-            terminal.Out.WriteLine(answer);
-            return 0;
-        }
-
         try
         {
-            ExplanationText.Print(ExplanationView.Parse(answer), terminal);
+            answer = parsed.GetValue(_server) is { } server ? OnlyAbout(server, answer) : answer;
+            if (parsed.GetValue(_json))
+            {
+                terminal.Out.WriteLine(answer);
+            }
+            else
+            {
+                ExplanationText.Print(ExplanationView.Parse(answer), ApiOptions.Show(parsed, terminal));
+            }
+
             return 0;
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw new UsageException($"{client.Address} did not respond like a RaftSim server: {e.Message}", e);
         }
+    }
+
+    // A server that autopilot has removed is only in the events.
+    private static string OnlyAbout(string server, string answer)
+    {
+        JsonNode? explanation = JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false });
+        JsonArray[] lists = [.. ((string[])["Servers", "Events"]).Select(name => explanation?[name]).OfType<JsonArray>()];
+        ServerChoice present = new(server, LabelsIn(lists.Take(1)));
+        string id = (present.IsUnknown ? new(server, LabelsIn(lists)) : present).Require("error: ").Id;
+        Array.ForEach(lists, list => list.RemoveAll(item => !id.Equals($"{item?["ID"]}", StringComparison.Ordinal)));
+        return explanation!.ToJsonString();
+
+        static IEnumerable<ServerLabel> LabelsIn(IEnumerable<JsonArray> lists) => lists.SelectMany(static list => list)
+            .Select(static item => new ServerLabel($"{item?["ID"]}", $"{item?["Name"]}", $"{item?["Address"]}"))
+            .Where(static label => label.Id.Length > 0).DistinctBy(static label => label.Id, StringComparer.Ordinal);
     }
 }

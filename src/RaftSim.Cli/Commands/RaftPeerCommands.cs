@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Output;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
 
@@ -12,9 +13,11 @@ internal static class RaftPeerCommands
 {
     private static readonly string[] _titles = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
     private static readonly Option<bool> _stale = ApiOptions.Flag("stale", "Reads the server's own copy, even without a leader.");
-    private static readonly Option<string?> _id = ApiOptions.Value("peer-id", "ID", "The id of the server.");
+    private static readonly Option<string?> _id = ApiOptions.Value("peer-id", "ID", "The id of the server, in place of SERVER.");
     private static readonly Option<string?> _address = ApiOptions.Value("peer-address", "HOST:PORT",
-        "The Raft address of the server.");
+        "The Raft address of the server, in place of SERVER.");
+
+    private static readonly Argument<string?> _server = KnownServers.Argument(ArgumentArity.ZeroOrOne);
 
     /// <summary>Creates the commands.</summary>
     public static Command Create(Terminal terminal)
@@ -27,12 +30,16 @@ internal static class RaftPeerCommands
         list.SetAction((parsed, cancellation) => ListAsync(parsed, terminal, cancellation));
         Command remove = ApiOptions.AddTo(new Command(
             "remove-peer", "Removes a server from the Raft configuration.\n\n"
-                + "Example:\n"
-                + "  raftsim operator raft remove-peer -peer-id=e349749b-3303-3ddf-959c-b5885a0e1f6e") { _id });
+                + "Examples:\n"
+                + "  raftsim operator raft remove-peer s3\n"
+                + "  raftsim operator raft remove-peer -peer-id=e349749b-3303-3ddf-959c-b5885a0e1f6e")
+        {
+            _server, _id, _address,
+        });
         remove.SetAction((parsed, cancellation) => RemoveAsync(parsed, terminal, cancellation));
         Command transfer = ApiOptions.AddTo(
             new Command("transfer-leadership", "Transfers leadership to another server.\n\nExample:\n  raftsim operator raft "
-                + "transfer-leadership -peer-address=127.0.0.1:4657") { _id, _address });
+                + "transfer-leadership s2") { _server, _id, _address });
         transfer.SetAction((parsed, cancellation) => TransferAsync(parsed, terminal, cancellation));
         return new Command("raft", "Inspects and changes the Raft configuration.") { list, remove, transfer };
     }
@@ -59,32 +66,63 @@ internal static class RaftPeerCommands
     private static async Task<int> RemoveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error removing peer: ";
-        string id = parsed.GetValue(_id) ?? throw UsageException.Whole(Failure + "Missing peer id required");
+        string text = Named(parsed, Failure) ?? throw UsageException.Whole(Failure + "Missing peer id required");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool isId = parsed.GetValue(_id) is not null;
+        ServerLabel? server = null;
+        if (!isId || !IsUuid(text))
+        {
+            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation), toRemove: true);
+            server = isId && choice.IsUnknown ? null : choice.Require(Failure);
+        }
+
+        string id = server?.Id ?? text;
         await client.AskAsync(
             HttpMethod.Delete, "/v1/operator/raft/peer?id=" + Uri.EscapeDataString(id), null, Failure, cancellation);
-        terminal.Out.WriteLine($"Removed peer with id \"{id}\"");
+        terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameAfter(id, text, server)}");
         return 0;
     }
 
     private static async Task<int> TransferAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error transferring leadership to peer: ";
-        string? id = parsed.GetValue(_id);
-        string? address = parsed.GetValue(_address);
-        if ((id is null) == (address is null))
+        string text = Named(parsed, Failure)
+            ?? throw UsageException.Whole(Failure + "an address or id is required for the destination peer");
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool isOption = parsed.GetValue(_server) is null;
+        (string what, string value) = (parsed.GetValue(_id) is null ? "address" : "id", text);
+        ServerLabel? server = null;
+        if (!isOption || !(what is "id" ? IsUuid(text) : text.Contains(':', StringComparison.Ordinal)))
         {
-            throw UsageException.Whole(Failure + (id is null
-                ? "an address or id is required for the destination peer"
-                : "cannot give both an address and id"));
+            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation));
+            server = isOption && choice.IsUnknown ? null : choice.Require(Failure);
         }
 
-        (string what, string value) = id is null ? ("address", address!) : ("id", id);
-        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        if (server is not null)
+        {
+            // Older servers refuse an id that is not a UUID.
+            (what, value) = IsUuid(server.Id) ? ("id", server.Id) : ("address", server.Address);
+        }
+
         await client.AskAsync(
             HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{what}={Uri.EscapeDataString(value)}", null, Failure,
             cancellation);
-        terminal.Out.WriteLine($"Transferred leadership to peer with {what} \"{value}\"");
+        terminal.Out.WriteLine($"Transferred leadership to peer with {what} \"{value}\"{NameAfter(value, text, server)}");
         return 0;
     }
+
+    // Nomad's options keep Nomad's answers: a value that fits the option, or that means no server, is sent as it is.
+    private static string? Named(ParseResult parsed, string failure) =>
+        (parsed.GetValue(_server), parsed.GetValue(_id), parsed.GetValue(_address)) switch
+        {
+            (null, not null, not null) => throw UsageException.Whole(failure + "cannot give both an address and id"),
+            (null, var id, var address) => id ?? address,
+            (var server, null, null) => server,
+            _ => throw UsageException.Whole(failure + "cannot give both SERVER and -peer-id or -peer-address"),
+        };
+
+    private static bool IsUuid(string text) => Guid.TryParseExact(text, "D", out _);
+
+    private static string NameAfter(string sent, string typed, ServerLabel? server) =>
+        server is { Name.Length: > 0 } && !sent.Equals(typed, StringComparison.Ordinal) ? $" ({server.Name})" : "";
 }

@@ -25,8 +25,8 @@ internal static class StorageCommand
 
     private static readonly Option<string?> _peers = new("--peers")
     {
-        Description = "NAME=IP:PORT,… (or IP:PORT,…): the Raft addresses of the remaining servers, including this one. Servers "
-            + "are identified by address; the names are only labels.",
+        Description = "The remaining servers, including this one, separated by commas: each by its name, its id, its Raft "
+            + "address, or as NAME=IP:PORT, where the name is only a label.",
         HelpName = "LIST",
     };
 
@@ -71,7 +71,7 @@ internal static class StorageCommand
         Command command = new("recover", "Replaces the membership of a stopped server after its cluster has permanently lost "
             + "its majority. Explains the risks, and asks before it writes.\n\n"
             + "Example:\n"
-            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1=127.0.0.1:4647") { _folder, _peers, _yes };
+            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1") { _folder, _peers, _yes };
         command.SetAction(parsed => StorageRecovery.Run(
             new StoredLog(terminal, parsed.GetValue(_folder)),
             parsed.GetValue(_peers),

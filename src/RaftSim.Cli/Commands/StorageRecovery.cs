@@ -36,8 +36,6 @@ internal static class StorageRecovery
             throw new UsageException("--peers: must be given");
         }
 
-        IReadOnlyList<ListedPeer> listed = PeerList.Parse(peers, rule => Wrong(peers, rule));
-
         // For a folder that cannot be recovered, this reports the same error as the other tools.
         log.Read();
 
@@ -45,6 +43,9 @@ internal static class StorageRecovery
         // planned for.
         using DataFolder folder = DataFolder.OpenToAppend(log.Folder);
         (LogReading reading, LogContents contents) = log.Read(folder);
+        IEnumerable<string> items = peers.Split(',', StringSplitOptions.TrimEntries)
+            .Select(item => WithAddress(item, contents.Configuration, reading.Id, log.Folder, rule => Wrong(peers, rule)));
+        IReadOnlyList<ListedPeer> listed = PeerList.Parse(string.Join(',', items), rule => Wrong(peers, rule));
         Prng prng = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         MembershipRecovery plan =
             MembershipRecovery.Plan(reading, [.. listed.Select(peer => peer.Address)], prng, out string problem)
@@ -64,6 +65,32 @@ internal static class StorageRecovery
         terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
             + "others, empty their folders and list all servers in --peers.");
         return 0;
+    }
+
+    // Returns NAME=ADDRESS for a name or an id. A log has only the names of servers that joined by request, so the name of the
+    // folder also means its owner, which must be in the list anyway.
+    private static string WithAddress(
+        string item, Configuration configuration, ServerId owner, string folder, Func<string, Exception> wrong)
+    {
+        if (item.Length == 0 || item.AsSpan().ContainsAny(':', '='))
+        {
+            return item;
+        }
+
+        ServerLabel[] servers =
+        [
+            .. configuration.Servers.ToArray()
+                .Select(static one => new ServerLabel(one.Id.Value, one.JoinedAs, one.Address.Value)),
+        ];
+        ServerChoice choice = new(item, servers);
+        if (choice.IsUnknown && item.Equals(new DirectoryInfo(folder).Name, StringComparison.Ordinal))
+        {
+            choice = new(owner.Value, servers);
+        }
+
+        return choice.Server is { } server
+            ? $"{item}={server.Address}"
+            : throw wrong($"{choice.Problem}; the log does not have all names, but NAME=IP:PORT always works");
     }
 
     private static UsageException Wrong(string peers, string rule) => new($"--peers \"{peers}\": {rule}");

@@ -85,8 +85,11 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
         }
 
         IReadOnlyList<LocalServer> servers = lab.Servers;
-        LocalServer? server = servers.FirstOrDefault(
-            known => string.Equals(known.Name, asked.Server, StringComparison.Ordinal));
+        ServerLabel[] labels = [.. servers.Select(static known =>
+            new ServerLabel($"{known.Status.Id.Value}", $"{known.Name}.{known.Region}", known.Address.ToString(), known.Region))];
+        LocalServer? server = new ServerChoice(asked.Server ?? "", labels).Server is { } meant
+            ? servers[Array.IndexOf(labels, meant)]
+            : null;
         return server is null && action != LabAction.Add
             ? Wrong($"Server {GoText.Quote(asked.Server ?? "")}: must be "
                 + string.Join(", ", servers.Select(static known => known.Name)))

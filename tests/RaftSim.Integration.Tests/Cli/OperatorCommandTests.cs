@@ -173,7 +173,7 @@ public sealed class OperatorCommandTests : IDisposable
         Assert.Equal(kept, dead.GetProperty("Outlook").GetString());
     }
 
-    private static AutopilotExplanationReply Sick(ServerRequest request) => new(new()
+    internal static AutopilotExplanationReply Sick(ServerRequest request) => new(new()
     {
         Time = At(90_000),
         FirstStateTime = At(0),

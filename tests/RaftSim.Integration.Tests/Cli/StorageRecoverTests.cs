@@ -95,6 +95,16 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
     }
 
+    // Goal: a server can be listed by its id, and the folder's owner also by the name of the folder.
+    [Fact]
+    public async Task Servers_are_listed_by_name_or_id()
+    {
+        await RecoverAsync(0, "", "s1, server-3", "--yes");
+
+        JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
+        Assert.Equal(["server-1", "server-3"], servers.EnumerateArray().Select(static one => one.GetProperty("ID").GetString()));
+    }
+
     // Goal: an invalid list is reported in one line, and nothing is written.
     [Theory]
     [InlineData("10.0.0.1:1,10.0.0.9:1",
@@ -102,7 +112,10 @@ public sealed class StorageRecoverTests : IDisposable
     [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this folder belongs to")]
     [InlineData("a=10.0.0.1:1,b=10.0.0.1:1", "must not list b=10.0.0.1:1 twice")]
     [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
-    [InlineData("server-1", "\"server-1\" must be NAME=IP:PORT or IP:PORT")]
+    [InlineData("a=server-1", "\"a=server-1\" must be NAME=IP:PORT or IP:PORT")]
+    [InlineData("server-2", "must include 10.0.0.1:1, the server that this folder belongs to")]
+    [InlineData("s1,s2", "\"s2\": no such server; the servers are server-1 at 10.0.0.1:1, server-2 at 10.0.0.2:1, "
+        + "server-3 at 10.0.0.3:1; the log does not have all names, but NAME=IP:PORT always works")]
     [InlineData("10.0.0.1:1,", "\"\" must be NAME=IP:PORT or IP:PORT")]
     public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {

@@ -27,7 +27,7 @@ public sealed class ErrorTests
         foreach ((string method, string path, string? body) in new[]
         {
             ("GET", "/v1/operator/raft/configuration?pretty", null),
-            ("DELETE", "/v1/operator/raft/peer?id=x", null),
+            ("DELETE", $"/v1/operator/raft/peer?id={FakeOperator.IdOf(0)}", null),
             ("GET", "/v1/operator/autopilot/configuration", null),
             ("PUT", "/v1/operator/autopilot/configuration", "{}"),
             ("GET", "/v1/operator/autopilot/health", null),

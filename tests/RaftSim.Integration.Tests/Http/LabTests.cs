@@ -53,6 +53,8 @@ public sealed class LabTests
     [InlineData("""{"Action":"kill","Server":"s9"}""", 400, "Server \"s9\": must be s1")]
     [InlineData("""{"Action":"kill"}""", 400, "Server \"\": must be s1")]
     [InlineData("""{"Action":"resume","Server":"s1"}""", 409, "s1 is running: it must be paused")]
+    [InlineData("""{"Action":"resume","Server":"s1.global"}""", 409, "s1 is running: it must be paused")]
+    [InlineData("""{"Action":"resume","Server":"s1:1"}""", 409, "s1 is running: it must be paused")]
     [InlineData("""{"Action":7}""", 400, "Request body: must be an object such as {\"Action\":\"kill\",\"Server\":\"s2\"}")]
     [InlineData("null", 400, "Request body: must be an object such as {\"Action\":\"kill\",\"Server\":\"s2\"}")]
     [InlineData("", 400, "Request body: must be an object such as {\"Action\":\"kill\",\"Server\":\"s2\"}")]

@@ -40,7 +40,9 @@ public sealed class TransferTests
         Reply reply = await api.SendAsync("PUT", Path + query);
 
         Assert.Equal((400, expected), (reply.Status, reply.Text));
-        Assert.Empty(cluster.Requests);
+
+        // A text that could be a name is looked up in the server's own copy of the configuration.
+        Assert.All(cluster.Requests, static request => Assert.True(request is GetRaftConfigurationRequest { Stale: true }));
     }
 
     // Goal: a valid target is passed on unchanged, the body is ignored, and the reply has Nomad's format.

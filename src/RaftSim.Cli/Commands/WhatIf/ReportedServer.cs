@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Autopilot;
+using RaftSim.Server;
 using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -21,8 +22,8 @@ internal sealed record ReportedServer
         Member = answers.Members.FirstOrDefault(member => TextOf(member, "Tags", "id") is { Length: > 0 } id
             ? id.Equals(Id, StringComparison.Ordinal)
             : TextOf(member, "Name").Equals(node, StringComparison.Ordinal));
-        RealName = new[] { NameOf(Member), WithoutRegion(node, ""), Id }
-            .FirstOrDefault(static name => name is not ("" or "(unknown)"))
+        Label = new(Id, Member is null ? node : TextOf(Member, "Name"), TextOf(server, "Address"), Tag("region"));
+        RealName = new[] { Label.Name, new ServerLabel(Id, node, "").Name, Id }.FirstOrDefault(static name => name.Length > 0)
             ?? throw new FormatException("a server has neither a name nor an id");
         Name = RealName;
         Zone = Tag(ServerTraits.ZoneTag);
@@ -44,6 +45,9 @@ internal sealed record ReportedServer
 
     /// <summary>Its id in Raft.</summary>
     public string Id { get; }
+
+    /// <summary>What an operator can call it.</summary>
+    public ServerLabel Label { get; }
 
     /// <summary>Its entry in the membership; null if it has none.</summary>
     public JsonNode? Member { get; }
@@ -94,11 +98,8 @@ internal sealed record ReportedServer
     public Duration? HealthyFor { get; }
 
     /// <summary>Returns the name of a member without its region.</summary>
-    public static string NameOf(JsonNode? member) => WithoutRegion(TextOf(member, "Name"), TextOf(member, "Tags", "region"));
+    public static string NameOf(JsonNode? member) => member is null ? "" : KnownServers.LabelOf(member).Name;
 
     /// <summary>Returns one of its tags; empty if it has no such tag.</summary>
     public string Tag(string name) => TextOf(Member, "Tags", name);
-
-    private static string WithoutRegion(string node, string region) =>
-        node.LastIndexOf($".{region}", StringComparison.Ordinal) is > 0 and int dot ? node[..dot] : node;
 }

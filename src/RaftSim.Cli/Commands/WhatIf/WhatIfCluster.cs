@@ -11,6 +11,9 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <param name="Assumed">What it did not report, and what the simulator cannot model, in sentences.</param>
 internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> Found, IReadOnlyList<string> Assumed)
 {
+    /// <summary>The servers, as the cluster reported them.</summary>
+    public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
+
     /// <summary>Asks any server about all servers, the product and the settings.</summary>
     public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
     {
@@ -23,7 +26,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
                 throw new UsageException($"{client.Address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
             }
 
-            return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)]);
+            return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)]) { Servers = report.Servers };
         }
         catch (Exception e) when (e is InvalidOperationException or JsonException or FormatException)
         {

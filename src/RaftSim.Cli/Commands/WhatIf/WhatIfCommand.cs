@@ -105,7 +105,13 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
         WhatIfCluster read = await WhatIfCluster.ReadAsync(client, cancellation);
-        return subject with { Cluster = read.Cluster, Found = read.Found, Assumed = [.. read.Assumed, .. ignored] };
+        return subject with
+        {
+            Cluster = read.Cluster,
+            Servers = read.Servers,
+            Found = read.Found,
+            Assumed = [.. read.Assumed, .. ignored],
+        };
     }
 
     private void Save(WhatIfSubject subject, AskedQuestion question)

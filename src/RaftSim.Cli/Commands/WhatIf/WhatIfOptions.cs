@@ -45,7 +45,7 @@ internal static class WhatIfOptions
 
     public static Option<string?> Stop { get; } = ApiOptions.Value("stop", "WHO",
         "The servers that get SIGTERM at 10s: a number of randomly chosen servers, leader, any-zone, or names separated by "
-            + "commas. Default: 1, if nothing else happens.");
+            + "commas; with --from also ids and addresses. Default: 1, if nothing else happens.");
 
     public static Option<string?> Kill { get; } = ApiOptions.Value("kill", "WHO", "The servers that die at 10s, as by SIGKILL.");
 

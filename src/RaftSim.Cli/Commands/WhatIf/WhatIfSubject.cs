@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftSim.Cli.Syntax;
+using RaftSim.Server;
 using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -18,6 +20,9 @@ internal sealed record WhatIfSubject(string Source, string Text)
 
     /// <summary>The running cluster; null for none.</summary>
     public SimScenario? Cluster { get; init; }
+
+    /// <summary>The servers of the running cluster.</summary>
+    public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
     /// <summary>What the running cluster has reported, in sentences.</summary>
     public IReadOnlyList<string> Found { get; init; } = [];
@@ -106,13 +111,13 @@ internal sealed record WhatIfSubject(string Source, string Text)
         }
     }
 
-    private static void AddEvents(WhatIfQuestion lines, WhatIfArguments arguments)
+    private void AddEvents(WhatIfQuestion lines, WhatIfArguments arguments)
     {
         string? version = arguments.ValueOf(WhatIfOptions.NewVersion);
-        Add(WhatIfOptions.Stop, static who => $"at {Start} stop {Who(who)}");
-        Add(WhatIfOptions.Kill, static who => $"at {Start} kill {Who(who)}");
-        Add(WhatIfOptions.Isolate, static who => $"at {Start} isolate {Who(who)}");
-        Add(WhatIfOptions.Delay, static delay => delay.LastIndexOf('=') is > 0 and int sign
+        Add(WhatIfOptions.Stop, who => $"at {Start} stop {Who(who)}");
+        Add(WhatIfOptions.Kill, who => $"at {Start} kill {Who(who)}");
+        Add(WhatIfOptions.Isolate, who => $"at {Start} isolate {Who(who)}");
+        Add(WhatIfOptions.Delay, delay => delay.LastIndexOf('=') is > 0 and int sign
             ? $"at {Start} delay {Who(delay[..sign])} {delay[(sign + 1)..]}"
             : $"at {Start} delay all {delay}");
         Add(WhatIfOptions.Upgrade, who => $"at {Start} upgrade {Who(who)} {version ?? "newer"}");
@@ -145,7 +150,12 @@ internal sealed record WhatIfSubject(string Source, string Text)
     };
 
     // A number means any of them.
-    private static string Who(string who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+    private string Who(string who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
-        : who.Replace(',', ' ');
+        : string.Join(' ', who.Split(',', ' ').Select(NameInQuestion));
+
+    private string NameInQuestion(string word) =>
+        !ScenarioWho.IsReserved(word) && new ServerChoice(word, Servers.Select(static one => one.Label)).Server is { } meant
+            ? Servers.First(server => server.Label == meant).Name
+            : word;
 }

@@ -1,0 +1,54 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// The server that an operator means by a text: its id, its Raft address, or its name with or without the region. An id is
+/// never ambiguous, but two servers can have one name while one replaces the other.
+/// </summary>
+internal sealed class ServerChoice
+{
+    private readonly string _text;
+    private readonly ServerLabel[] _servers;
+    private readonly ServerLabel[] _meant;
+
+    /// <summary>Searches among some servers.</summary>
+    /// <param name="text">What the operator typed.</param>
+    /// <param name="servers">The servers.</param>
+    /// <param name="toRemove">
+    /// Whether the server will be removed. One whose name is not known then makes every name ambiguous: it may be the
+    /// predecessor of the server that has the name now.
+    /// </param>
+    public ServerChoice(string text, IEnumerable<ServerLabel> servers, bool toRemove = false)
+    {
+        _text = text;
+        _servers = [.. servers];
+        ServerLabel[] byId = Array.FindAll(_servers, one => text.Length > 0 && text.Equals(one.Id, StringComparison.Ordinal));
+        bool isDoubtful = toRemove && Array.Exists(_servers, one => one.IsCalled(text));
+        _meant = byId.Length > 0
+            ? byId
+            : Array.FindAll(_servers, one => one.IsAt(text) || one.IsCalled(text) || (isDoubtful && one.Name.Length == 0));
+    }
+
+    /// <summary>The server; <see langword="null"/> if the text fits none or several.</summary>
+    public ServerLabel? Server => _meant is [var one] ? one : null;
+
+    /// <summary>Whether the text fits no server.</summary>
+    public bool IsUnknown => _meant.Length == 0;
+
+    /// <summary>Why there is no <see cref="Server"/>, in one line that lists the servers to choose from.</summary>
+    public string Problem => (_meant, _servers) switch
+    {
+        (_, []) => $"{GoText.Quote(_text)}: no server is known",
+        ([], _) => $"{GoText.Quote(_text)}: no such server; the servers are " + string.Join(
+            ", ", _servers.Select(Shown).OrderBy(static one => one.Length).ThenBy(static one => one, StringComparer.Ordinal)),
+        _ => $"{GoText.Quote(_text)}: may mean several servers; use an id or an address: "
+            + string.Join(", ", _meant.Select(static one => $"{Long(one)} ({(one.Name is "" ? "name unknown" : one.Name)})")),
+    };
+
+    /// <summary>Whether a server has a name that means no other.</summary>
+    public static bool HasOwnName(ServerLabel server, IEnumerable<ServerLabel> servers) =>
+        new ServerChoice(server.Name, servers).Server == server;
+
+    private static string Long(ServerLabel server) => $"{server.Id} at {server.Address}";
+
+    private string Shown(ServerLabel server) => HasOwnName(server, _servers) ? server.Name : Long(server);
+}

@@ -1,0 +1,23 @@
+namespace RaftSim.Server;
+
+/// <summary>What an operator can call a server.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Node">Its member name, <c>name.region</c>; empty or <c>(unknown)</c> if that is not known.</param>
+/// <param name="Address">Its Raft address.</param>
+/// <param name="Region">Its region; empty if it is only known from the last part of the member name.</param>
+internal sealed record ServerLabel(string Id, string Node, string Address, string Region = "")
+{
+    /// <summary>Its name without the region; empty if it is not known.</summary>
+    public string Name => Node.LastIndexOf($".{Region}", StringComparison.Ordinal) switch
+    {
+        > 0 and int dot => Node[..dot],
+        _ => Node is MemberView.Unknown ? "" : Node,
+    };
+
+    /// <summary>Whether a text is its name, with or without the region.</summary>
+    public bool IsCalled(string text) =>
+        Name.Length > 0 && (text.Equals(Name, StringComparison.Ordinal) || text.Equals(Node, StringComparison.Ordinal));
+
+    /// <summary>Whether a text is its address, in any spelling.</summary>
+    public bool IsAt(string text) => Address.Length > 0 && new ServerAddress(Address).IsSameAs(new ServerAddress(text));
+}
