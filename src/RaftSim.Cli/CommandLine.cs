@@ -3,6 +3,7 @@ using System.CommandLine.Completions;
 using System.CommandLine.Help;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Acl;
+using RaftSim.Cli.Commands.Status;
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Completion;
 using RaftSim.Cli.Output;
@@ -18,7 +19,7 @@ public static class CommandLine
         "Real Raft servers with an autopilot and the Nomad operator API.\n\n"
         + "Examples:\n"
         + "  raftsim cluster\n"
-        + "  raftsim server members\n"
+        + "  raftsim status\n"
         + "  raftsim help cluster";
 
     /// <summary>
@@ -71,6 +72,7 @@ public static class CommandLine
         {
             ClusterCommand.Create(terminal),
             ServerCommand.Create(terminal),
+            StatusCommand.Create(terminal),
             SimulateCommand.Create(terminal),
             WhatIfCommand.Create(terminal),
             StorageCommand.Create(terminal),

@@ -37,11 +37,15 @@ internal static partial class SampleShell
         {
             ["NOMAD_ADDR"] = "http://" + (addresses.Count > 0 ? addresses[0] : "127.0.0.1:0"),
         };
-        (string output, _) = await InProcess.EndAsync(
-            0, folder.Path, terminal => terminal with { In = reader, Environment = variables }, args);
+        await using InProcess run = InProcess.StartWith(
+            folder.Path, terminal => terminal with { In = reader, Environment = variables }, args);
+        int exit = await run.Exit.WaitAsync(Quick.SafetyNet);
+
+        // The exit code of status is its verdict, and a sample may show a degraded cluster.
+        Assert.True(exit == 0 || (exit, args) is (2, ["status", ..]), $"ended with {exit}: {run.Error.Text}");
 
         // The pages show the installed command, and a build names itself differently.
-        return output.Replace(ThisProgram.With(""), "raftsim ", StringComparison.Ordinal);
+        return run.Out.Text.Replace(ThisProgram.With(""), "raftsim ", StringComparison.Ordinal);
     }
 
     private static async Task<string> CurlAsync(string[] args)

@@ -1,0 +1,98 @@
+using RaftSim.Autopilot;
+using static System.FormattableString;
+using static RaftSim.Cli.Commands.Status.StatusAnswers;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>The verdict on a cluster, and the figures that it rests on.</summary>
+internal sealed class ClusterStatus
+{
+    /// <summary>Judges the answers of a server.</summary>
+    public ClusterStatus(StatusAnswers answers)
+    {
+        Answers = answers;
+        Servers = new StatusServers(answers).List();
+        Peers = [.. Servers.Where(static server => server.IsPeer)];
+        IsChecked = ListIn(answers.Health, "Servers").Length > 0;
+        Verdict = (answers.Leader, Peers.Any(static server => server.IsFailing)) switch
+        {
+            ("", _) => Verdict.NoLeader,
+            (_, true) => Verdict.Degraded,
+            _ => IsChecked ? Verdict.Healthy : Verdict.Unknown,
+        };
+    }
+
+    /// <summary>The answers.</summary>
+    public StatusAnswers Answers { get; }
+
+    /// <summary>What a suggested command needs at its end to reach the same server; empty if nothing.</summary>
+    public string AddressOption { get; init; } = "";
+
+    /// <summary>The verdict.</summary>
+    public Verdict Verdict { get; }
+
+    /// <summary>All servers, the failing ones first.</summary>
+    public IReadOnlyList<StatusServer> Servers { get; }
+
+    /// <summary>Those of the Raft configuration.</summary>
+    public IReadOnlyList<StatusServer> Peers { get; }
+
+    /// <summary>Whether the leader has reported their health.</summary>
+    public bool IsChecked { get; }
+
+    /// <summary>The name of the leader; null for none.</summary>
+    public string? Leader => Answers.Leader.Length > 0 ? NameAt(Answers.Leader) : null;
+
+    /// <summary>The name of the asked server, or words for it.</summary>
+    public string Asked => TextOf(Answers.Members, "ServerName") is { Length: > 0 } name ? name : "the asked server";
+
+    /// <summary>The number of voters; null if the token may not read who votes.</summary>
+    public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
+        ? null
+        : Peers.Count(static server => server.IsVoter);
+
+    /// <summary>The number of voters that make a majority.</summary>
+    public int? Quorum => Voters is { } voters ? AutopilotEngine.Quorum(voters) : null;
+
+    /// <summary>The number of voters that are healthy or, without a health report, alive.</summary>
+    public int WorkingVoters => Peers.Count(static server => server is { IsVoter: true, Health: "healthy" or "alive" });
+
+    /// <summary>How many more voters can fail; null without a health report.</summary>
+    public int? FailureTolerance => IsChecked && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
+
+    /// <summary>The verdict with its cause, in one sentence.</summary>
+    public string Summary => Verdict switch
+    {
+        Verdict.Healthy => $"Healthy: {Count(Peers.Count, "server")}, {Count(Voters ?? 0, "voter")}"
+            + (FailureTolerance == 0 ? ", but no voter may fail" : ""),
+        Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Count(Peers.Count, "server")} ")
+            + $"not healthy ({Causes})",
+        Verdict.NoLeader => $"No leader: {WhyNoLeader}",
+        _ => $"Unknown: {WhyUnknown}",
+    };
+
+    /// <summary>Why there is no health report, although there is a leader.</summary>
+    public string WhyUnknown => Answers switch
+    {
+        { MissingRight: not null } => "the token may not read the health of the servers",
+        { Health: null } => "the leader did not report the health of the servers",
+        _ => "the leader is new, and has not checked the servers yet",
+    };
+
+    private string Causes => string.Join(", ", Peers.Where(static server => server.IsFailing)
+        .CountBy(static server => server.Health, StringComparer.Ordinal)
+        .Select(static one => Invariant($"{one.Value} {one.Key}")));
+
+    private string WhyNoLeader => this switch
+    {
+        { Answers.Peers.Count: 0 } => $"{Asked} is not part of a cluster",
+        { Answers.Followed.Length: > 0 } => $"{NameAt(Answers.Followed)} was the leader, but does not answer as one",
+        { Answers.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
+            Invariant($"{Asked} reaches {WorkingVoters} of {Count(Voters ?? 0, "voter")}, and an election needs {quorum}"),
+        _ => $"{Asked} knows none",
+    };
+
+    private static string Count(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
+
+    private string NameAt(string address) => Peers.FirstOrDefault(server => server.Label.IsAt(address))?.Name ?? address;
+}

@@ -1,0 +1,76 @@
+using static RaftSim.Cli.Commands.Status.StatusServer;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>Says what an operator should do next.</summary>
+internal static class StatusAdvice
+{
+    /// <summary>Returns sentences, the most urgent first; none if all is well.</summary>
+    public static IEnumerable<string> For(ClusterStatus status)
+    {
+        IEnumerable<string> steps = status.Verdict == Verdict.NoLeader ? WithoutLeader(status) : WithLeader(status);
+        return status.Answers.MissingRight is { } right
+            ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the right {right}.")
+            : steps;
+    }
+
+    private static IEnumerable<string> WithoutLeader(ClusterStatus status)
+    {
+        StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
+        bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.IsCalled(status.Asked));
+        if (isOutside || status.Answers.Peers is [])
+        {
+            return
+            [
+                "If the cluster is new, start its other servers. Otherwise let this one join: "
+                    + $"raftsim server join HOST:PORT{status.AddressOption}",
+            ];
+        }
+
+        if (down.Length == 0 || status.WorkingVoters >= status.Quorum)
+        {
+            return
+            [
+                "An election may be under way: ask again in a few seconds.",
+                $"If this lasts, too few voters run, or {status.Asked} is cut off: ask another server with -address.",
+            ];
+        }
+
+        return
+        [
+            $"Start whichever is stopped: {NamesOf(down)}.",
+            $"If none is, {status.Asked} may be cut off: check the network, and ask another server with -address.",
+            "Only if a majority is lost for good: raftsim help storage recover",
+        ];
+    }
+
+    private static IEnumerable<string> WithLeader(ClusterStatus status)
+    {
+        if (Those(static server => server.IsDown) is [var first, ..] down)
+        {
+            yield return $"Start or reconnect {NamesOf(down)}. To remove a server for good: "
+                + $"raftsim server force-leave {ThisProgram.Quote(first.Name)}{status.AddressOption}";
+        }
+
+        if (Those(static server => server.Health is "no-contact" or "lagging" or "unhealthy") is [_, ..] slow)
+        {
+            yield return $"Check the process, network and disk of {NamesOf(slow)}.";
+        }
+
+        if (status is { IsChecked: false, Answers.MissingRight: null }
+            || Those(static one => one.Health is "unchecked") is not [])
+        {
+            yield return "Ask again in a few seconds.";
+        }
+
+        // Autopilot calls a cluster healthy as soon as it has removed the failed servers.
+        if (status is { Verdict: Verdict.Healthy, Voters: < 3 } && Those(static server => server.Role is "non-voter") is [])
+        {
+            yield return Those(static server => server.Health is "removed") is [_, ..] removed
+                ? $"To survive a failure, start {NamesOf(removed)} again, or add a server with --join."
+                : "To survive a failure, add servers with --join until three vote.";
+        }
+
+        StatusServer[] Those(Func<StatusServer, bool> fits) => [.. status.Servers.Where(fits)];
+    }
+}

@@ -1,0 +1,66 @@
+using System.CommandLine;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary><c>raftsim status</c>: shows how a cluster is, and what to do if something is wrong.</summary>
+internal static class StatusCommand
+{
+    private const string DefaultTimeout = "3s";
+
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
+    private static readonly Option<bool> _verbose = ApiOptions.Flag("verbose", "Lists every server, with its address and id.");
+    private static readonly Option<string?> _timeout = ApiOptions.Value(
+        "timeout", "TIME", $"How long to wait for the server, and then for its leader. Default: {DefaultTimeout}.");
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = ApiOptions.AddTo(new Command(
+            "status", "Shows on one screen how a running cluster is, and what to do if something is wrong.\n\n"
+                + "The exit code is 0 if the cluster is healthy, 2 if a server is not, 3 if there is no leader, and 1 if the "
+                + "status is not known.\n\n"
+                + "Examples:\n"
+                + "  raftsim status\n"
+                + "  raftsim status -json -address=http://127.0.0.1:4656") { _json, _verbose, _timeout });
+        command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        string text = parsed.GetValue(_timeout) ?? DefaultTimeout;
+        if (!Duration.TryParse(text, out Duration timeout, out _) || timeout <= Duration.Zero || timeout > Duration.Seconds(60))
+        {
+            throw new UsageException($"--timeout \"{text}\": must be a time above 0 and up to 1m, such as 10s");
+        }
+
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        ClusterStatus status;
+        try
+        {
+            TimeSpan limit = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
+            status = new(await StatusAnswers.AskAsync(client, limit, cancellation))
+            {
+                AddressOption = parsed.GetValue<string?>("--address") is { Length: > 0 } ? $" -address={client.Address}" : "",
+            };
+        }
+        catch (UsageException e) when (parsed.GetValue(_json))
+        {
+            terminal.Out.WriteLine(StatusJson.OfFailure(CommandLine.LineOf(e.Message)));
+            throw;
+        }
+
+        if (parsed.GetValue(_json))
+        {
+            terminal.Out.WriteLine(StatusJson.Of(status));
+        }
+        else
+        {
+            new StatusScreen(ApiOptions.ShowInColour(parsed, terminal), parsed.GetValue(_verbose)).Print(status);
+        }
+
+        return status.Verdict == Verdict.Unknown
+            ? throw UsageException.Whole(StatusAnswers.Failure + status.WhyUnknown)
+            : (int)status.Verdict;
+    }
+}

@@ -1,0 +1,87 @@
+using RaftSim.Cli.Output;
+using Spectre.Console;
+using static System.FormattableString;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>Prints the status on one screen, or with <paramref name="isWhole"/> without leaving anything out.</summary>
+internal sealed class StatusScreen(Terminal terminal, bool isWhole)
+{
+    // One line of 24 stays free for the prompt.
+    private const int Height = 23;
+    private const int Indent = 11;
+
+    private readonly int _width = Math.Clamp(terminal.Display?.Profile.Width ?? 0, 80, 100);
+
+    /// <summary>Prints it.</summary>
+    public void Print(ClusterStatus status)
+    {
+        string[] verdict = [.. Lines([status.Summary], _width, 2)];
+        string[] facts =
+        [
+            .. Section("Leader", [LeaderOf(status)], 2),
+            .. Section("Voters", [VotersOf(status)], 1),
+            .. Section("Upgrade", [AutopilotPlans.UpgradeOf(status)], 2),
+            .. Section("Autopilot", AutopilotPlans.Of(status), 4),
+        ];
+        string[] next = [.. Section("Next", StatusAdvice.For(status), 5)];
+        Array.ForEach(verdict, line => Highlight(line, status.Verdict));
+        Array.ForEach(facts, terminal.Out.WriteLine);
+        if (status.Servers.Count > 0)
+        {
+            terminal.Out.WriteLine();
+            int height = Height - verdict.Length - facts.Length - next.Length - (next.Length > 0 ? 2 : 1);
+            string[][] rows = isWhole ? StatusTable.Whole(status.Servers) : StatusTable.Within(status.Servers, _width, height);
+            Output.Columns.Print(terminal.Out, "", rows);
+        }
+
+        if (next.Length > 0)
+        {
+            terminal.Out.WriteLine();
+            Array.ForEach(next, terminal.Out.WriteLine);
+        }
+    }
+
+    private static string? LeaderOf(ClusterStatus status) => status.Leader is { } name
+        ? string.Join(" at ", new[] { name, status.Answers.Leader }.Distinct(StringComparer.Ordinal))
+        : null;
+
+    private static string? VotersOf(ClusterStatus status) => status.FailureTolerance is { } tolerance
+        ? Invariant($"{status.WorkingVoters} of {status.Voters} healthy, {status.Quorum} needed: failure tolerance {tolerance}")
+        : null;
+
+    private void Highlight(string line, Verdict verdict)
+    {
+        if (terminal.Display is not { } display)
+        {
+            terminal.Out.WriteLine(line);
+            return;
+        }
+
+        string colour = verdict switch
+        {
+            Verdict.Healthy => "green",
+            Verdict.NoLeader => "red",
+            _ => "yellow",
+        };
+        display.MarkupLine($"[bold {colour}]{Markup.Escape(line)}[/]");
+    }
+
+    private IEnumerable<string> Section(string title, IEnumerable<string?> sentences, int height) =>
+        Lines(sentences.OfType<string>(), _width - Indent, height)
+            .Select((line, i) => (i == 0 ? title : "").PadRight(Indent) + line);
+
+    private IEnumerable<string> Lines(IEnumerable<string> sentences, int width, int height)
+    {
+        string[] lines = [.. sentences.SelectMany(one => Output.Paragraph.Wrap(Words(PlainText.Cell(one), width), width))];
+        return isWhole || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
+    }
+
+    // A command at the end of a sentence stays in one line, so that it can be copied.
+    private static IEnumerable<string> Words(string sentence, int width)
+    {
+        int command = sentence.IndexOf(": raftsim ", StringComparison.Ordinal);
+        string[] words = command < 0 ? sentence.Split(' ') : [.. sentence[..(command + 1)].Split(' '), sentence[(command + 2)..]];
+        return words.SelectMany(word => word.Chunk(width)).Select(static letters => new string(letters));
+    }
+}

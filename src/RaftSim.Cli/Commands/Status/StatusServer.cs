@@ -1,0 +1,49 @@
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>A server as <c>raftsim status</c> shows it. Roles and health are the words that it prints.</summary>
+/// <param name="Label">Its id, name and address.</param>
+/// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
+/// <param name="Health">
+/// healthy; alive or unknown without a health report; otherwise the cause: failed, left, unreachable, no-contact, lagging,
+/// unchecked or unhealthy. Outside the Raft configuration: joining or removed.
+/// </param>
+internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
+{
+    /// <summary>Its name, or its address if it has no name of its own. Commands accept both.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Its version; empty if it is not known.</summary>
+    public string Version { get; init; } = "";
+
+    /// <summary>The number of entries by which it trails the leader; null if that is not known.</summary>
+    public long? Lag { get; init; }
+
+    /// <summary>The time since it heard the leader; null if that is not known.</summary>
+    public Duration? Contact { get; init; }
+
+    /// <summary>Whether it is in the Raft configuration.</summary>
+    public bool IsPeer => Role is not "none";
+
+    /// <summary>Whether it is known to have a vote.</summary>
+    public bool IsVoter => Role is "leader" or "voter";
+
+    /// <summary>Whether it is in the Raft configuration, and silent.</summary>
+    public bool IsDown => Health is "failed" or "left" or "unreachable";
+
+    /// <summary>Whether it is in the Raft configuration, and something is wrong with it.</summary>
+    public bool IsFailing => IsPeer && Health is not ("healthy" or "alive" or "unknown");
+
+    /// <summary>Lists as many names as fit into a width, but at least one, and counts the others.</summary>
+    public static string NamesOf(IEnumerable<StatusServer> servers, int width = 30)
+    {
+        string[] names = [.. servers.Select(static server => server.Name)];
+        string[] lists =
+        [
+            .. Enumerable.Range(1, Math.Min(names.Length, width)).Select(shown => string.Join(", ", names.Take(shown))
+                + (shown < names.Length ? FormattableString.Invariant($" and {names.Length - shown} more") : "")),
+        ];
+        return lists.LastOrDefault(list => list.Length <= width) ?? lists.FirstOrDefault("");
+    }
+}

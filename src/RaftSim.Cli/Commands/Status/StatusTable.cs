@@ -1,0 +1,73 @@
+using System.Globalization;
+using RaftSim.Cli.Output;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>Lays out the servers. If there are too many, similar ones share a row: first the healthy ones, then all.</summary>
+internal static class StatusTable
+{
+    private const int VersionWidth = 20;
+
+    private static readonly string[] _titles = ["Server", "Role", "Version", "Health", "Lag", "Contact"];
+
+    /// <summary>Returns the titles and a row for each server, with nothing left out.</summary>
+    public static string[][] Whole(IReadOnlyList<StatusServer> servers) =>
+    [
+        [.. _titles, "Address", "ID"],
+        .. servers.Select(static server => (string[])[server.Name, .. Cells([server]), server.Label.Address, server.Label.Id]),
+    ];
+
+    /// <summary>Returns the titles and rows that fit into a space. A shared row has the worst figures of its servers.</summary>
+    public static string[][] Within(IReadOnlyList<StatusServer> servers, int width, int height)
+    {
+        StatusServer[][] groups = Group(servers, height - 1);
+        string[][] cells = [_titles[1..], .. groups.Select(Cells)];
+        int room = width - Enumerable.Range(0, cells[0].Length).Sum(column => cells.Max(row => row[column].Length) + 2);
+        IEnumerable<string> names = groups.Select(group => Cut(StatusServer.NamesOf(group, room), room)).Prepend(_titles[0]);
+        return [.. names.Zip(cells, static (name, rest) => (string[])[name, .. rest])];
+    }
+
+    private static StatusServer[][] Group(IReadOnlyList<StatusServer> servers, int rows)
+    {
+        Func<StatusServer, object>[] steps =
+        [
+            static server => server,
+            static server => server.IsFailing ? server : (server.Role, server.Version, server.Health),
+            static server => (server.Role, server.Version, server.Health),
+            static server => (server.Role is "leader", server.Health),
+            static server => (server.Role is "leader", server.IsFailing),
+        ];
+        StatusServer[][][] layouts = [.. steps.Select(key => servers.GroupBy(key).Select(static one => one.ToArray()).ToArray())];
+        return layouts.FirstOrDefault(layout => layout.Length <= rows, layouts[^1]);
+    }
+
+    private static string[] Cells(StatusServer[] group)
+    {
+        return
+        [
+            Common(static server => server.Role), Common(static server => server.Version), Common(static server => server.Health),
+            group.Max(static server => server.Lag)?.ToString(CultureInfo.InvariantCulture) ?? "-",
+            group.Max(static server => server.Contact) is { } contact ? Rounded(contact) : "-",
+        ];
+
+        string Common(Func<StatusServer, string> word) => group.Select(word).Distinct(StringComparer.Ordinal).ToArray() switch
+        {
+            [""] => "-",
+            [var one] => Cut(one, VersionWidth),
+            _ => "various",
+        };
+    }
+
+    private static string Rounded(Duration time)
+    {
+        long unit = time < Duration.Seconds(10) ? 1_000_000 : 1_000_000_000;
+        return new Duration(time.Nanos / unit * unit).ToString();
+    }
+
+    // Names of one cluster differ at their beginning or at their end.
+    private static string Cut(string text, int width) => PlainText.Cell(text) switch
+    {
+        var plain when plain.Length > width => $"{plain[..(width / 2)]}…{plain[^((width - 1) / 2)..]}",
+        var plain => plain,
+    };
+}

@@ -1,0 +1,97 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests <c>raftsim status</c> against servers. StatusScreenTests tests what it makes of their answers.</summary>
+public sealed class StatusCommandTests
+{
+    // Goal: through a follower, verdict and exit code follow a real cluster from health to the loss of its majority.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_verdict_follows_a_cluster(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            engine: engine, configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
+        await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");
+        await api.StartAsync();
+
+        await UntilAsync(0, "3 of 3 healthy, 2 needed: failure tolerance 1");
+        await others[1].KillAsync();
+        await UntilAsync(
+            2,
+            "Degraded: 1 of 3 servers not healthy (1 failed)",
+            $"kept {others[1].Name}: removing it would leave 2 voters",
+            $"raftsim server force-leave {others[1].Name} -address={api.Urls.Single()}\n");
+        await leader.KillAsync();
+        await UntilAsync(3, $"No leader: {others[0].Name} reaches 1 of 3 voters, and an election needs 2");
+
+        Task UntilAsync(int exit, params string[] parts) => Quick.UntilAsync(cluster, async () =>
+        {
+            await using InProcess run = InProcess.Start(".", "status", "-address", api.Urls.Single());
+            return await run.Exit == exit && parts.All(part => run.Out.Text.Contains(part, StringComparison.Ordinal)) ? "" : null;
+        });
+    }
+
+    // Goal: a server without a leader gets no request that it would hold until there is one.
+    [Fact]
+    public async Task Without_a_leader_nothing_waits_for_one()
+    {
+        FakeOperator cluster = new() { Servers = 3, HasLeader = false };
+        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
+        await api.StartAsync();
+        (string json, string error) = await InProcess.EndAsync(
+            3, ".", null, "status", "-json", "-timeout=1m", "-address", api.Urls.Single());
+        Assert.Equal(("no-leader", ""), ((string?)JsonNode.Parse(json)!["Verdict"], error));
+        Assert.All(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
+    }
+
+    // Goal: without a token the leader is still shown, the missing right is named, and the cluster is not called healthy.
+    [Fact]
+    public async Task A_missing_right_is_named()
+    {
+        await using WebApplication api = OperatorWebHost.Create(
+            new FakeOperator { Servers = 3 }, "127.0.0.1:0",
+            static builder => builder.Services.Configure<OperatorApiOptions>(static options => options.Access.Enabled = true));
+        await api.StartAsync();
+        (string text, string error) = await InProcess.EndAsync(
+            1, ".", null, "status", "-timeout=1m", $"-address={api.Urls.Single()}");
+        Assert.StartsWith(
+            "Unknown: the token may not read the health of the servers\nLeader     127.0.0.1:4647\n",
+            text, StringComparison.Ordinal);
+        Assert.Contains("operator:read", text, StringComparison.Ordinal);
+        Assert.Equal("Error reading the status: the token may not read the health of the servers\n", error);
+    }
+
+    // Goal: a server that accepts the connection and says nothing is reported after the timeout, for scripts also as JSON.
+    [Fact]
+    public async Task A_silent_server_is_reported()
+    {
+        using TcpListener silent = new(IPAddress.Loopback, 0);
+        silent.Start();
+        (string json, string error) = await InProcess.EndAsync(
+            1, ".", null, "status", "-json", "-timeout=100ms", $"-address=http://{silent.LocalEndpoint}");
+        Assert.Contains("did not answer within", error, StringComparison.Ordinal);
+        JsonNode status = JsonNode.Parse(json)!;
+        Assert.Equal(("unknown", error.TrimEnd()), ((string?)status["Verdict"], (string?)status["Summary"]));
+    }
+
+    // Goal: an invalid timeout is refused with its rule.
+    [Theory]
+    [InlineData("0s")]
+    [InlineData("5")]
+    [InlineData("2m")]
+    public async Task An_invalid_timeout_is_refused(string value) => Assert.Equal(
+        $"error: --timeout \"{value}\": must be a time above 0 and up to 1m, such as 10s",
+        await InProcess.FailAsync(".", null, "status", "-timeout", value, "-address=http://127.0.0.1:1"));
+}
