@@ -92,5 +92,5 @@ internal sealed record FoundVariables(IReadOnlyList<Variable> Variables, ulong I
 internal sealed partial class VariableJson : JsonSerializerContext
 {
     /// <summary>Writes and reads these types.</summary>
-    public static RaftSerializer Serializer => field ??= RaftSerializer.Json(Default);
+    public static RaftSerializer Serializer => RaftSerializer.Json(Default);
 }

@@ -52,7 +52,7 @@ public sealed class VariableAccessTests
     [InlineData("read", "200 403 403 403", "a")]
     [InlineData("write", "403 409 409 403", "")]
     [InlineData("destroy", "403 403 403 409", "")]
-    public async Task A_capability_allows_its_requests_and_shows_no_more(string capability, string statuses, string listed)
+    public async Task A_capability_allows_its_requests_and_reveals_nothing_else(string capability, string statuses, string listed)
     {
         await using ServerHost host = await VariableApiTests.AloneAsync();
         await using GuardedApi api = await OfAsync(host);
