@@ -7,7 +7,6 @@ namespace RaftSim;
 /// depend on how often others were read. Derive one stream for each concern, link, server and incarnation with
 /// <see cref="Derive"/>. Not for cryptography.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Prng
 {
     private readonly ulong _key;

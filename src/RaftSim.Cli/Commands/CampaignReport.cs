@@ -18,6 +18,7 @@ internal static class CampaignReport
             Zones = request.Zones,
             Duration = request.Duration,
             Faults = request.Faults,
+            HasVariables = request.HasVariables,
         };
         (ulong first, ulong last) = request.ShardOf ?? (request.First, request.Last);
         record.Requested.TryAdd(first, last);

@@ -43,7 +43,11 @@ internal static class MergeCommand
     private static int Run(string[] files, string? results, string[] require, Terminal terminal)
     {
         CampaignRecord all = Read(files[0], terminal);
-        SimulationRequest request = new(0, 0, all.Servers, all.Duration, all.Faults, null, null) { Zones = all.Zones };
+        SimulationRequest request = new(0, 0, all.Servers, all.Duration, all.Faults, null, null)
+        {
+            Zones = all.Zones,
+            HasVariables = all.HasVariables,
+        };
         if (!SimulateArguments.TryReadRequirements(require, ref request, out string wrong))
         {
             throw new UsageException(wrong);

@@ -13,7 +13,8 @@ internal static class ShrinkFolder
     private static readonly TimeSpan _tellEvery = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the command that runs a scenario.</summary>
-    public static string Replay(string file) => ThisProgram.With($"simulate --scenario {ThisProgram.Quote(file)}");
+    public static string Replay(string file, SimulationRequest request) =>
+        ThisProgram.With($"simulate --scenario {ThisProgram.Quote(file)}{request.AdjustOption}");
 
     /// <summary>Creates the folder, if one was requested, before anything runs.</summary>
     public static void Make(string? folder, Terminal terminal)
@@ -51,7 +52,7 @@ internal static class ShrinkFolder
         long startedAt = terminal.Time.GetTimestamp();
         ShrunkRun? left = result.Violation is null
             ? null
-            : new Shrinker(scenario)
+            : new Shrinker(scenario, request.Adjust)
             {
                 Progress = Tell(terminal, startedAt),
                 IsCancelled = () => interruption.IsCancellationRequested,
@@ -64,9 +65,16 @@ internal static class ShrinkFolder
 
         string path = Path.GetFullPath(folder, terminal.Folder);
         string name = string.Create(CultureInfo.InvariantCulture, $"seed-{result.Seed}");
-        File.WriteAllText(Path.Combine(path, $"{name}.scenario"), left.ToScenario());
-        File.WriteAllText(
-            Path.Combine(path, string.Create(CultureInfo.InvariantCulture, $"Seed{result.Seed}Tests.cs")), left.ToTest());
+        string hint = request.Adjust is null ? "" : $"# Run this with{request.AdjustOption}.\n";
+        File.WriteAllText(Path.Combine(path, $"{name}.scenario"), hint + left.ToScenario());
+
+        // A test could not name the options of such a world.
+        if (request.Adjust is null)
+        {
+            File.WriteAllText(
+                Path.Combine(path, string.Create(CultureInfo.InvariantCulture, $"Seed{result.Seed}Tests.cs")), left.ToTest());
+        }
+
         using (StreamWriter trace = new(Path.Combine(path, $"{name}.trace")))
         using (StreamWriter page = new(Path.Combine(path, $"{name}.html")))
         {
@@ -74,7 +82,7 @@ internal static class ShrinkFolder
         }
 
         terminal.Out.WriteLine(left);
-        terminal.Out.WriteLine($"replay: {Replay(Path.Combine(folder, $"{name}.scenario"))}");
+        terminal.Out.WriteLine($"replay: {Replay(Path.Combine(folder, $"{name}.scenario"), request)}");
         terminal.Error.WriteLine(Seconds(terminal, startedAt));
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Cli.Commands.Simulated;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Timing;
 
@@ -37,6 +38,15 @@ internal sealed record SimulationRequest(
 
     /// <summary>Whether every world runs a second time, which must give the same trace.</summary>
     public bool Twice { get; init; }
+
+    /// <summary>Whether the servers keep variables, and callers use their locks.</summary>
+    public bool HasVariables { get; init; }
+
+    /// <summary>Changes the options of a world; <see langword="null"/> for no change.</summary>
+    public Func<SimOptions, SimOptions>? Adjust => HasVariables ? VariableWorld.Adjust : null;
+
+    /// <summary>What a command line needs for <see cref="Adjust"/>.</summary>
+    public string AdjustOption => HasVariables ? VariableWorld.Option : "";
 
     /// <summary>Limits for how long things may take, in a single world or in all worlds of a range together.</summary>
     public IReadOnlyList<Requirement> Requirements { get; init; } = [];
@@ -82,14 +92,15 @@ internal sealed record SimulationRequest(
         CultureInfo culture = CultureInfo.InvariantCulture;
         string size = Servers is int servers ? string.Create(culture, $" --servers {servers}") : "";
         size += Zones is int zones ? string.Create(culture, $" --zones {zones}") : "";
-        string twice = Twice ? TwiceOption : "";
-        return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{twice}");
+        string more = AdjustOption + (Twice ? TwiceOption : "");
+        return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{more}");
     }
 
     /// <summary>Creates the world of one seed.</summary>
     public SimWorld World(ulong seed, TextWriter? trace = null)
     {
-        SimWorld world = SimWorld.Swarm(seed, Servers, Faults, zones: Zones);
+        SimWorld world = SimWorld.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Adjust ?? (options => options))
+            .AdjustedBy(AdjustOption);
         world.Trace = trace;
         return IsRange ? world : world.WithRequirements(Requirements);
     }
@@ -111,7 +122,8 @@ internal sealed record SimulateArguments(
     IReadOnlyList<string> Require,
     string? Hashes,
     string? Shard,
-    string? Results)
+    string? Results,
+    bool Variables)
 {
     /// <summary>Reads the options. If one is invalid, returns false and one line that names the value and the rule.</summary>
     public bool TryRead(out SimulationRequest request, out string error)
@@ -120,6 +132,7 @@ internal sealed record SimulateArguments(
         {
             HtmlFile = Html,
             Twice = Twice,
+            HasVariables = Variables,
             IsRange = Seeds is not null,
             HashFile = Hashes,
             ResultsFile = Results,
@@ -130,7 +143,8 @@ internal sealed record SimulateArguments(
                 && !Twice && Require.Count == 0 && Hashes is null && Shard is null && Results is null;
             error = isAlone
                 ? ""
-                : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html and --shrink can be used with it";
+                : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html, --shrink and --variables can be "
+                    + "used with it";
             return isAlone;
         }
 

@@ -52,6 +52,11 @@ public static class SimulateCommand
         HelpName = "LIST",
     };
 
+    private static readonly Option<bool> _variables = new("--variables")
+    {
+        Description = "Lets the servers keep variables. Callers write them and compete for locks, and their answers are checked.",
+    };
+
     private static readonly Option<string?> _trace = new("--trace")
     {
         Description = "Writes everything that happens to a file, line by line. Only with --seed or --scenario.",
@@ -119,8 +124,8 @@ public static class SimulateCommand
             + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition\n"
             + "  raftsim simulate --seed 7 --duration 10m --shrink failure")
         {
-            _seed, _seeds, _servers, _zones, _duration, _faults, _trace, _html, _scenario, _shrink, _twice, _require, _hashes,
-            _shard, _results, MergeCommand.Create(terminal),
+            _seed, _seeds, _servers, _zones, _duration, _faults, _variables, _trace, _html, _scenario, _shrink, _twice,
+            _require, _hashes, _shard, _results, MergeCommand.Create(terminal),
         };
         command.SetAction(result => Run(
             new SimulateArguments(
@@ -138,7 +143,8 @@ public static class SimulateCommand
                 result.GetValue(_require) ?? [],
                 result.GetValue(_hashes),
                 result.GetValue(_shard),
-                result.GetValue(_results)),
+                result.GetValue(_results),
+                result.GetValue(_variables)),
             terminal));
         return command;
     }
@@ -200,9 +206,9 @@ public static class SimulateCommand
         using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
         using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
         TellSeed(scenario.Seed, terminal);
-        SimWorld world = scenario.World(trace);
+        SimWorld world = scenario.World(trace, adjust: request.Adjust);
         page?.Watch(world);
-        string replay = ShrinkFolder.Replay(file);
+        string replay = ShrinkFolder.Replay(file, request);
         LoneWorld lone = new(
             world, _ => world.Run(scenario.Duration) with { ReplayCommand = replay }, replay, _ => scenario);
         return RunAlone(lone, request, page, terminal);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation.Campaigns;
@@ -19,6 +20,9 @@ internal sealed record CampaignBody
     public required string Duration { get; init; }
 
     public required string Faults { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Variables { get; init; }
 
     public required IReadOnlyList<string> Seeds { get; init; }
 
@@ -62,6 +66,7 @@ internal sealed record CampaignBody
             Zones = record.Zones,
             Duration = record.Duration.ToString(),
             Faults = record.Faults.ToString(),
+            Variables = record.HasVariables,
             Seeds = [.. record.Seeds.Ranges.Select(SeedSet.Describe)],
             Requested = [.. record.Requested.Ranges.Select(SeedSet.Describe)],
             Worlds = campaign.Worlds,
@@ -99,6 +104,7 @@ internal sealed record CampaignBody
             Zones = Zones,
             Duration = duration,
             Faults = faults,
+            HasVariables = Variables,
         };
         Read(nameof(Seeds), Seeds, record.Seeds);
         Read(nameof(Requested), Requested, record.Requested);

@@ -26,6 +26,9 @@ public sealed class CampaignRecord
     /// <summary>The faults that could strike.</summary>
     public required FaultPlan Faults { get; init; }
 
+    /// <summary>Whether the worlds kept variables.</summary>
+    internal bool HasVariables { get; init; }
+
     /// <summary>The seeds that have run.</summary>
     public SeedSet Seeds { get; } = new();
 
@@ -130,5 +133,5 @@ public sealed class CampaignRecord
 
     private string Worlds =>
         (Servers is { } servers ? $" --servers {servers}" : "") + (Zones is { } zones ? $" --zones {zones}" : "")
-            + $" --duration {Duration} --faults {Faults}";
+            + $" --duration {Duration} --faults {Faults}" + (HasVariables ? " --variables" : "");
 }

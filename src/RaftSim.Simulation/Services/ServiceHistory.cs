@@ -45,7 +45,7 @@ internal sealed class ServiceHistory(
             Answer = observation.Result,
             AskedAt = world.Requests[(int)requests[entry.Command]].AskedAt.ToTimeSpan(),
             AppliedAt = world.Now.ToTimeSpan(),
-            Restores = world.Answers?.Restores ?? 0,
+            Restores = world.Restores,
         };
         _indexes.Insert(at, entry.Index);
         _commands.Insert(at, command);

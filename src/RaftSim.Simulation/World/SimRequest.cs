@@ -3,7 +3,6 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>A request to a server, and its outcome.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimRequest
 {
     internal SimRequest(ulong id, int server, int incarnation, ServerRequest request, Duration askedAt)

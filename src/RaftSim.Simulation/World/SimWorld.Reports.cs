@@ -104,7 +104,7 @@ public sealed partial class SimWorld
         ? string.Create(
             CultureInfo.InvariantCulture,
             $"dotnet run --project src/RaftSim.Cli -- simulate --seed {Seed} --servers {ServerCount}"
-                + $"{(_zones is int zones ? $" --zones {zones}" : "")} --duration {_duration} --faults {_plan}")
+                + $"{(_zones is int zones ? $" --zones {zones}" : "")} --duration {_duration} --faults {_plan}{_option}")
                 + string.Concat(_requirements.Select(requirement => $" --require '{requirement}'"))
         : string.Create(
             CultureInfo.InvariantCulture,

@@ -51,6 +51,9 @@ public sealed partial class SimWorld
     /// <summary>Asks a server to append a command.</summary>
     public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Request(server, new ProposeRequest(payload));
 
+    /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
+    public int Restores => Answers?.Restores ?? 0;
+
     /// <summary>Whether the workload makes commands for a state machine that the user supplies.</summary>
     internal bool HasOwnCommands => Words is not null;
 
@@ -78,6 +81,23 @@ public sealed partial class SimWorld
         Watched(() => asked = AsFromNewCode(ServerOf(server), InWordsOfWorkload(request, mayBeMalformed)));
         return Request(server, asked);
     }
+
+    /// <summary>Creates the callers of <see cref="Workload.Caller"/>, if there are any.</summary>
+    internal ISimCaller? MakeCaller() => Words?.Caller?.Invoke();
+
+    /// <summary>Runs the code of such callers. If it throws, the run fails, but no server is blamed.</summary>
+    internal void AsCaller(Action act) => Watched(() =>
+    {
+        try
+        {
+            act();
+        }
+        catch (Exception exception)
+            when (exception is not (ViolationException or SimulationFailedException or OperationCanceledException))
+        {
+            throw Unfit($"the caller threw {exception}");
+        }
+    });
 
     /// <summary>Returns the workload's command for a number, or the first one after it that is well-formed.</summary>
     internal byte[] MakeCommand(ulong number, bool mayBeMalformed = false)

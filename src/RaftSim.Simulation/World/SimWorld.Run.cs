@@ -87,6 +87,7 @@ public sealed partial class SimWorld
                 _liveness.Check();
                 Wakes.Require(this);
                 Jobs?.RequireRun();
+                _workload!.Finish();
             }
 
             RequireLogs();

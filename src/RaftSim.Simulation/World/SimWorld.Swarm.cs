@@ -14,6 +14,7 @@ public sealed partial class SimWorld
     private FaultPlan? _drawnPlan;
     private SwarmTraits _calm;
     private int? _zones;
+    private string _option = "";
 
     /// <summary>The maximum number of zones: 100.</summary>
     public const int ZonesMax = 100;
@@ -44,6 +45,13 @@ public sealed partial class SimWorld
     {
         ArgumentNullException.ThrowIfNull(adjust);
         return MakeSwarm(seed, null, null, FaultPlan.All, SwarmTraits.None, adjust);
+    }
+
+    /// <summary>Names the option of the command line that adjusts a world like this one, so that it can be replayed.</summary>
+    internal SimWorld AdjustedBy(string option)
+    {
+        (_isAdjusted, _option) = (false, option);
+        return this;
     }
 
     /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>

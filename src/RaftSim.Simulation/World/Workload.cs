@@ -21,6 +21,12 @@ public sealed record Workload
     /// </summary>
     public Func<Prng, byte[]>? Query { get; init; }
 
+    /// <summary>
+    /// Creates, for each run, callers that remember their answers. They get half of the turns. Not allowed without
+    /// <see cref="Command"/>. Default: none.
+    /// </summary>
+    public Func<ISimCaller>? Caller { get; init; }
+
     /// <summary>A workload without requests.</summary>
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
@@ -67,6 +73,7 @@ public sealed record Workload
         Rule.Require(SessionClients >= 1, nameof(SessionClients), SessionClients, "must be at least 1");
         Rule.Require(PayloadBytesMax >= sizeof(ulong), nameof(PayloadBytesMax), PayloadBytesMax, "must be at least 8");
         Rule.Require(Query is null || Command is not null, nameof(Query), "alone", "must be set together with Command");
+        Rule.Require(Caller is null || Command is not null, nameof(Caller), "alone", "must be set together with Command");
     }
 
     /// <summary>The same, with the values of another one where this one has the defaults.</summary>
@@ -92,6 +99,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     // The part of a request's draw that belongs to the client with a session.
     private const int ClientPart = 0;
     private const int ReaderPart = 1;
+    private const int CallerPart = 2;
 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Workload);
     private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
@@ -99,12 +107,14 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         .ToArray();
 
     private readonly WatchClient[] _readers = [new(world), new(world)];
+    private ISimCaller? _caller;
     private ulong _count;
     private Duration _gap = workload.Gap;
     private bool _isStopped;
 
     public void Begin()
     {
+        world.AsCaller(() => _caller = world.MakeCaller());
         if (workload.Gap > Duration.Zero)
         {
             Schedule();
@@ -115,6 +125,9 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     public void Ease() => _gap = _gap < _easyGap ? _easyGap : _gap;
 
     public void Stop() => _isStopped = true;
+
+    /// <summary>Lets the callers check what must happen after the faults.</summary>
+    public void Finish() => world.AsCaller(() => _caller?.Finish(world));
 
     public void Next()
     {
@@ -132,7 +145,11 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
         if (chosen is int server && world.Begins(Decision.Request(_count)))
         {
-            if (draw.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
+            if (_caller is { } caller && draw.PerMille(WorkloadKey.IsCaller, 500))
+            {
+                ActAs(caller, server, draw);
+            }
+            else if (draw.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
             {
                 _clients[draw.Below(WorkloadKey.Client, _clients.Length)].Act(draw.At(ClientPart), server, () => Payload(draw));
             }
@@ -151,6 +168,9 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
         Schedule();
     }
+
+    private void ActAs(ISimCaller caller, int server, Draw draw) =>
+        world.AsCaller(() => caller.Act(world, server, new Prng(draw.At(CallerPart).Key)));
 
     private void Schedule()
     {
@@ -217,5 +237,6 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         public const ushort HasSession = 8;
         public const ushort Client = 9;
         public const ushort Reader = 10;
+        public const ushort IsCaller = 11;
     }
 }

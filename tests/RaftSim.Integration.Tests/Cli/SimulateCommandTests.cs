@@ -173,7 +173,7 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("simulate --seed 1 --seeds 1..2", "specify one of --seed N, --seeds A..B and --scenario FILE")]
     [InlineData(
         "simulate --seed 1 --scenario s",
-        "--scenario s: the file defines the whole run; only --trace, --html and --shrink can be used with it")]
+        "--scenario s: the file defines the whole run; only --trace, --html, --shrink and --variables can be used with it")]
     [InlineData("simulate --seed x", "--seed x: must be a whole number from 0 to 18446744073709551615")]
     [InlineData("simulate --seed -1", "--seed -1: must be a whole number from 0 to 18446744073709551615")]
     [InlineData(
