@@ -6,8 +6,8 @@ namespace RaftSim.Server;
 // 1. Replicas differ while some have no state machine. Until a command has required a version, the state machine gets no command,
 //    is never woken, and has an empty snapshot. Every command that it gets requires a version, which CommandGate guards.
 // 2. Servers disagree on whether it is in use. That follows from the log and the snapshot alone, and is never taken back.
-// 3. A server returns to a release that knows no versions, ignores the commands, and passes on an empty state. It stops at the
-//    tick before the first command (Proposer), and at any later snapshot, because that has a state.
+// 3. A server returns to an old release, ignores the commands, and passes on an empty state. Every release stops at a command or
+//    snapshot that requires a higher version, or cannot read it.
 
 /// <summary>
 /// Makes a state machine that <see cref="IStateMachine.IsAddedLater"/> behave like <see cref="NoStateMachine"/> until the cluster

@@ -37,7 +37,7 @@ internal sealed class Leadership
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
         Transfers = new Transfers(self, members, callers);
         _clock = new LeaderClock(self, _state, compatibility);
-        Proposer = new Proposer(self, identities, callers, _state, compatibility, _clock, gate);
+        Proposer = new Proposer(self, callers, _state, compatibility, _clock, gate);
         _ticks = new Ticks(self, identities, applier, _clock, Proposer);
         _ticks.NoteEmptyState();
         RestoreSteps = new RestoreSteps(self, identities, members, callers, applier.Restores, compatibility, Proposer);

@@ -8,16 +8,12 @@ namespace RaftSim.Server;
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
-    ThisServer self, Identities identities, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock,
-    CommandGate gate)
+    ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
 {
     // The latest cluster time, when it was determined, and the term that this server leads and for which it is valid.
     private Duration _clusterTime;
     private MonoTime _clusterTimeAt;
     private Term _clusterTimeIn;
-
-    // The term in which this server has proposed the tick before the first use of a state machine that was added.
-    private Term _fencedIn;
 
     // Commands that wait, in order of arrival, until the disk has taken earlier ones.
     private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
@@ -100,7 +96,7 @@ internal sealed class Proposer(
             return;
         }
 
-        ProposeOutcome outcome = Fence(command, now) ?? self.Raft.Propose([new Proposal(bytes)], now);
+        ProposeOutcome outcome = self.Raft.Propose([new Proposal(bytes)], now);
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
@@ -118,22 +114,6 @@ internal sealed class Proposer(
                 pending.Obstacle = null;
                 break;
         }
-    }
-
-    // A server that returns to a release without versions would ignore the commands of a state machine that was added, but it
-    // stops at a tick. Returns the outcome if that tick is needed and was not accepted.
-    private ProposeOutcome? Fence(ClusterCommand command, MonoTime now)
-    {
-        if (command.RequiredVersion == 0 || state.UsedVersion > 0 || _fencedIn == self.Raft.Term
-            || self.Machine is not { IsAddedLater: true })
-        {
-            return null;
-        }
-
-        TickCommand tick = new() { Id = identities.NextCommand(self.Id), Time = command.Time, Clock = command.Clock };
-        ProposeOutcome outcome = self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(tick))], now);
-        _fencedIn = outcome.IsAccepted ? outcome.Term : _fencedIn;
-        return outcome.IsAccepted ? null : outcome;
     }
 
     /// <summary>Proposes the command for a request that concerns a client session.</summary>
