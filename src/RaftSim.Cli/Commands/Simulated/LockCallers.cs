@@ -21,7 +21,7 @@ internal sealed class LockCallers : ISimCaller
     private readonly LockChecker _checker = new();
     private readonly List<Call> _open = [];
     private readonly List<Holder> _holders = [];
-    private readonly Dictionary<string, ulong> _indexes = [];
+    private readonly Dictionary<string, ulong> _indexes = new(StringComparer.Ordinal);
     private int _acquires;
 
     /// <inheritdoc/>

@@ -47,14 +47,15 @@ internal sealed class LockChecker
     private static readonly Duration _memory = Duration.Seconds(90);
 
     private readonly List<Sight> _seen = [];
-    private readonly Dictionary<string, Duration> _releasedAt = [];
+    private readonly Dictionary<string, Duration> _releasedAt = new(StringComparer.Ordinal);
 
     /// <summary>Returns the items that a caller writes, which name its lock.</summary>
-    public static Dictionary<string, string> ItemsOf(string lockId) => new() { [Writer] = lockId };
+    public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [Writer] = lockId };
 
     /// <summary>Returns the lock of a variable, if its holder has written the items.</summary>
     public static string? OwnerOf(Variable? variable) =>
-        variable?.Lock?.Terms.Id is { } id && string.Equals(variable.Items!.GetValueOrDefault(Writer), id, StringComparison.Ordinal)
+        variable?.Items?.GetValueOrDefault(Writer) is { } id
+        && string.Equals(variable.Lock?.Terms.Id, id, StringComparison.Ordinal)
             ? id
             : null;
 

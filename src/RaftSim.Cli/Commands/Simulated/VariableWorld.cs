@@ -29,7 +29,8 @@ internal static class VariableWorld
     private static byte[] MakeCommand(Prng random)
     {
         string path = random.Chance(1, 50) ? "no path" : random.Pick(Paths);
-        Dictionary<string, string> items = new() { ["n"] = random.Below(1_000).ToString(CultureInfo.InvariantCulture) };
+        Dictionary<string, string> items =
+            new(StringComparer.Ordinal) { ["n"] = random.Below(1_000).ToString(CultureInfo.InvariantCulture) };
         ulong? cas = random.Pick<ulong?>([null, null, 0, random.Below(100)]);
         return VariableJson.Serializer.ToBytes<VariableCommand>(
             random.Chance(1, 4) ? new DeleteVariable(path, cas) : new SetVariable(path, items, cas));
