@@ -178,6 +178,7 @@ public static class KnownSettings
         Of(nameof(RaftServerOptions.SnapshotChunkBytes), Storage, Bytes),
         Of(nameof(RaftServerOptions.TrailingEntries), Storage),
         Of(nameof(RaftServerOptions.TrailingBytes), Storage, Bytes),
+        Of(nameof(RaftServerOptions.SkipCommands), Storage, "LIST"),
         OfTls(nameof(TlsOptions.CaFile)),
         TlsCertFile,
         OfTls(nameof(TlsOptions.KeyFile)),

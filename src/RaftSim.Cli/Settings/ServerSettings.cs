@@ -20,6 +20,7 @@ internal static class ServerSettings
         Set(values, autopilot, known);
         Set(values, options, known);
         options.InitialAutopilot = autopilot;
+        options.SkipSetting = "--skip-commands";
         options.Engine = values.Text(KnownSettings.Engine) switch
         {
             "builtin" => null,

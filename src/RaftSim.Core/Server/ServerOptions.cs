@@ -230,6 +230,7 @@ public sealed record ServerOptions
     /// The way past a command at which the state machine throws on every server: the value that the error names. The command is
     /// skipped only when all servers have been started with it. Default: empty.
     /// </summary>
+    [Description("Skips a command that stops every server: the value that the error names")]
     public string SkipCommands { get; init; } = "";
 
     /// <summary>Whether <see cref="SnapshotEntries"/> was set.</summary>

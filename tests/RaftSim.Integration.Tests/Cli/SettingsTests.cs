@@ -22,9 +22,6 @@ public sealed class SettingsTests : IDisposable
         nameof(RaftServerOptions.Version), nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp),
         nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin), nameof(RaftServerOptions.Tls),
         nameof(RaftServerOptions.Certificates),
-
-        // The program has no state machine of a user.
-        nameof(RaftServerOptions.SkipCommands),
     ];
 
     private static readonly Setting[] _settings = [.. KnownSettings.Common.Where(setting => setting.Property is not null)];
