@@ -75,6 +75,55 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         await RequireAccessAsync(api, "6c516032-0bb7-4995-b2f8-915550b796ca", trailingLogs: 1_129);
     }
 
+    // Goal: variables and a held lock come back from a snapshot with the log after it, and from an archive. An archive without a
+    // state machine leaves none.
+    [Theory]
+    [InlineData(Engines.Builtin, 5)]
+    [InlineData(Engines.DotNext, 8)]
+    public async Task Stored_variables_and_locks_work(string engine, ulong index)
+    {
+        await StartAsync($"variables-{engine}", engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+        await RequireVariablesAsync(api, index, "app/count", "app/db", "app/late", "locks/job");
+
+        await RestoreAsync(api, Archives.Stored("archive-format-2.tar.gz"));
+        Assert.Empty(await PathsAsync(api));
+
+        await RestoreAsync(api, await File.ReadAllBytesAsync(Path.Combine(_folder.Path, "backup.snap")));
+        await RequireVariablesAsync(api, index, "app/count", "app/db", "app/gone", "locks/job");
+    }
+
+    // Goal: a cluster that had no state machine has no variables, and takes its first one.
+    [Theory]
+    [InlineData("release-0.1.0", Engines.Builtin)]
+    [InlineData("access-dotnext", Engines.DotNext)]
+    public async Task An_earlier_cluster_gains_variables(string name, string engine)
+    {
+        await StartAsync(name, engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+        Assert.Empty(await PathsAsync(api));
+        Reply written = await api.SendAsync("PUT", "/v1/var/first", """{"Items":{"a":"b"}}""");
+        Assert.True(written.Status == 200, written.Text);
+        Assert.Equal(["first"], await PathsAsync(api));
+    }
+
+    private static async Task<string[]> PathsAsync(ApiServer api) =>
+    [
+        .. JsonElement.Parse((await api.SendAsync("GET", "/v1/vars")).Text).EnumerateArray()
+            .Select(static variable => variable.GetProperty("Path").GetString()!),
+    ];
+
+    private static async Task RequireVariablesAsync(ApiServer api, ulong index, params string[] paths)
+    {
+        Assert.Equal(paths, await PathsAsync(api));
+        JsonElement found = JsonElement.Parse((await api.SendAsync("GET", "/v1/var/app/db")).Text);
+        Assert.Equal("hünter2", found.GetProperty("Items").GetProperty("password").GetString());
+        Assert.Equal(index, found.GetProperty("ModifyIndex").GetUInt64());
+        Assert.Equal(409, (await api.SendAsync("PUT", "/v1/var/locks/job?lock-acquire", "{}")).Status);
+        Reply renewed = await api.SendAsync("PUT", "/v1/var/locks/job?lock-renew", """{"Lock":{"ID":"stored-lock"}}""");
+        Assert.Contains("\"TTL\":\"24h0m0s\"", renewed.Text, StringComparison.Ordinal);
+    }
+
     private static async Task RestoreAsync(ApiServer api, byte[] archive)
     {
         using HttpRequestMessage request = new(HttpMethod.Put, "/v1/operator/snapshot")
