@@ -17,7 +17,7 @@ public static class OperatorPage
     /// settings, and how many failures the cluster survives, now and in the last hour. The page sends its requests to
     /// the operator API, so call <see cref="OperatorEndpoints.MapOperatorApi"/> for the same program or group, too. The
     /// same web pages and tokens are allowed. Once the program has started, it queries the server for the state of the
-    /// cluster every 5 s.
+    /// cluster every 5 s. If the same program or group serves variables, the page shows and edits them.
     /// </summary>
     /// <param name="endpoints">The program, or one of its route groups.</param>
     /// <param name="server">
@@ -40,6 +40,7 @@ public static class OperatorPage
         lifetime.ApplicationStarted.Register(() => _ = watch.RunAsync(lifetime.ApplicationStopping));
         RouteGroupBuilder group = endpoints.MapGroup("");
         group.Serve("/ui/state", new PageState(calls, watch, lifetime.ApplicationStopping).StateAsync, AccessRights.OperatorRead);
+        group.Serve("/ui/rights", new PageVariables(calls).RightsAsync, AccessRights.OperatorRead);
         RoutePattern files = RoutePatternFactory.Parse(
             "/ui/{**name}", defaults: null, new RouteValueDictionary { ["name"] = new ExactPath("/ui", isPrefix: true) });
         group.Map(files, FailureGuard.Around(new PageFiles(calls).FileAsync))

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, folder, Looks, says, withPage } from "./support.mjs";
 
 // Starts a cluster of three, hands the address of s1's page to `use`, and stops it.
 async function withLab(use, ...options) {
@@ -28,9 +28,15 @@ async function withLab(use, ...options) {
 
 test("The page of a killed server works, and can restart it", () => withLab(url => withPage(url, Looks.phone, async page => {
   const button = name => page.getByRole("button", { name, exact: true });
+  assert.ok((await fetch(new URL("/v1/var/greeting", url), { method: "PUT", body: '{"Items":{"a":"hello"}}' })).ok);
   await button("Kill s1").click();
   await button("Start s1").waitFor();
   await page.waitForFunction(() => document.getElementById("detail").textContent.includes("s1"), null, { timeout: 60_000 });
+  await page.getByRole("button", { name: /^greeting/ }).click();
+  assert.equal(await page.getByLabel("Value").inputValue(), "hello");
+  await page.getByLabel("Value").fill("still here");
+  await page.click("#variable-save");
+  await says(page, "variable-result", "Saved.");
   await checkAccess(page);
   await checkWidth(page);
   await button("Start s1").click();
@@ -41,7 +47,9 @@ test("The page of a killed server works, and can restart it", () => withLab(url 
   await button("Add a server").click();
   await button("Kill s4").waitFor({ timeout: 60_000 });
   assert.equal(await page.textContent("#lab-error"), "");
-})));
+
+  // Reading the variables fails while the leader is being replaced.
+}, /status of 500/)));
 
 test("Over HTTPS the page accepts a token, is live, and links to the other servers", async () => {
   const file = join(folder, "secure.json");

@@ -4,15 +4,13 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, picture, until, withCluster, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, folder, Looks, picture, says, until, withCluster, withPage } from "./support.mjs";
 
 const settingsOf = async server => (await fetch(`${server.url}/v1/operator/autopilot/configuration`)).json();
 const open = (server, look, use) => withPage(`${server.url}/ui/`, look, async page => {
   await page.waitForSelector("#all:not([hidden])");
   await use(page);
 });
-const says = (page, id, text) => page.waitForFunction(
-  ([place, part]) => document.getElementById(place).textContent.includes(part), [id, text], { timeout: 60_000 });
 const row = (page, name) => page.getByRole("row").filter({ has: page.getByText(name, { exact: true }) });
 
 test("The page reports lost servers, without errors or accessibility problems", () => withCluster(3, async servers => {

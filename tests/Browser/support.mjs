@@ -71,6 +71,10 @@ export async function withPage(url, look, use, expected = /^$/) {
   }
 }
 
+// Waits until the element with this id contains a text.
+export const says = (page, id, text) => page.waitForFunction(
+  ([place, part]) => document.getElementById(place).textContent.includes(part), [id, text], { timeout: 60_000 });
+
 // Contrast, names, roles and the like, by the rules of axe-core.
 export async function checkAccess(page) {
   await page.evaluate(axe);

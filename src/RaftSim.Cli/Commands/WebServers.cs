@@ -8,6 +8,7 @@ using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Http;
 using RaftSim.Http.Lab;
+using RaftSim.Http.Ui;
 using RaftSim.Runtime;
 using RaftSim.Variables;
 
@@ -48,6 +49,11 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
                 }
             });
         web.MapVariables(server);
+        if (lab is not null)
+        {
+            web.MapGroup(PageVariables.LabPrefix).MapVariables(new AnyServer(server, lab));
+        }
+
         web.Use(next => context => _admitted.Task.IsCompleted ? next(context) : HoldAsync(next, context));
         try
         {

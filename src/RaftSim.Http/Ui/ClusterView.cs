@@ -28,6 +28,9 @@ internal sealed record ClusterView
     /// <summary>The term.</summary>
     public long Term { get; init; }
 
+    /// <summary>The last index that the asked server has applied. The page reads the variables again when it changes.</summary>
+    public ulong Applied { get; init; }
+
     /// <summary>Since when there has been no leader; <see langword="null"/> if there is one.</summary>
     public long? NoLeaderSince { get; init; }
 

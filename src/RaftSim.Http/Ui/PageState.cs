@@ -96,6 +96,7 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
             MayConfigure: request.Has(AccessRights.OperatorWrite),
             MayManage: request.Has(AccessRights.Management),
             HasLab: request.Context.RequestServices.GetService<EndpointDataSource>()?.Endpoints
-                .Any(static endpoint => endpoint.DisplayName is "/ui/lab") == true),
+                .Any(static endpoint => endpoint.DisplayName is "/ui/lab") == true,
+            Variables: PageVariables.RootOf(request.Context)),
         PageJson.Default.AccessView);
 }

@@ -29,6 +29,7 @@ internal static class ViewWriter
             Id = status.Self.ToString(),
             Leader = view.NoLeaderSince is null ? status.Leader.ToString() : "",
             Term = (long)status.Term.Value,
+            Applied = status.Applied.Value,
             Settings = settings is null ? null : SettingsOf(settings),
             Servers = [.. status.Configuration.Servers.ToArray().Select(server => ServerOf(server, agent, word, settings?.Config))
                 .OrderBy(static server => server.Name, StringComparer.Ordinal)],

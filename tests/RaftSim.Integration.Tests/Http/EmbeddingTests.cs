@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -86,6 +87,22 @@ public sealed class EmbeddingTests
         Assert.Equal("Invalid method", await unknown.Content.ReadAsStringAsync());
         using HttpResponseMessage bare = await client.GetAsync("/v1/operator/raft/nope");
         Assert.Equal((404, ""), ((int)bare.StatusCode, await bare.Content.ReadAsStringAsync()));
+    }
+
+    // Goal: the page offers variables only if its own group serves them.
+    [Theory]
+    [InlineData("/nomad", "../v1/")]
+    [InlineData("/other", "")]
+    [InlineData("", "")]
+    public async Task Page_offers_the_variables_of_its_group(string group, string root)
+    {
+        await using WebApplication app = await StartAsync(new FakeOperator(), app =>
+        {
+            app.MapGroup("/nomad").MapOperatorPage();
+            app.MapGroup(group).MapVariables();
+        });
+        using HttpClient client = app.GetTestClient();
+        Assert.Contains($"\"Variables\":\"{root}\"", await client.GetStringAsync("/nomad/ui/state"), StringComparison.Ordinal);
     }
 
     // Goal: the live page exists only if the program maps it. It can be below a prefix, which its links then include.

@@ -39,6 +39,7 @@ public sealed class MethodAndPathTests
         ("/ui/", ["GET"], 405, "Invalid method"),
         ("/ui", ["GET"], 405, "Invalid method"),
         ("/ui/state", ["GET"], 405, "Invalid method"),
+        ("/ui/rights", ["GET"], 405, "Invalid method"),
         ("/UI/", [], 404, ""),
         ("/uis", [], 404, ""),
         ("/index.html", [], 404, ""),

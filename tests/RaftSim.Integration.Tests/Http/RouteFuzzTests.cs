@@ -86,7 +86,9 @@ public sealed class RouteFuzzTests
         {
             foreach (Sent sent in _methods.SelectMany(method => RequestsTo(document, route, method, archive, mutator)))
             {
-                bool mayBeRead = !needsTokens || token is not null || route is "/v1/acl/bootstrap";
+                // The mutator may leave the secret in a header intact.
+                bool mayBeRead = !needsTokens || token is not null || route is "/v1/acl/bootstrap"
+                    || sent.Header is ("X-Nomad-Token", Secret) or ("Authorization", "Bearer " + Secret);
                 statuses.Add(await CheckAsync(api, sent with { Token = token }, mayBeRead));
             }
         }

@@ -20,6 +20,9 @@ internal sealed class PathRule
             : capabilities.Aggregate(PathCapabilities.None, static (all, name) => all | Named(name));
     }
 
+    /// <summary>Whether the rule allows writes, where no closer one applies.</summary>
+    public bool AllowsWriting => _allows.HasFlag(PathCapabilities.Write);
+
     // A rule without a star is the closest. Of the others, it is the one with the most other characters.
     private int Closeness => _parts.Length == 1 ? int.MaxValue : _pattern.Length - _parts.Length;
 

@@ -21,7 +21,7 @@ export async function ask(method, path, body, signal) {
   const headers = token() ? { "X-Nomad-Token": token() } : {};
   try {
     const reply = await fetch(path, { method, headers, body, signal, cache: "no-store" });
-    return { ok: reply.ok, status: reply.status, text: await reply.text() };
+    return { ok: reply.ok, status: reply.status, headers: reply.headers, text: await reply.text() };
   } catch {
     return { ok: false, status: 0, text: "No response from this server. The action may have succeeded: check before you retry." };
   }

@@ -11,6 +11,7 @@ import { confirm } from "./question.js";
 import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
+import { showVariables } from "./variables.js";
 import { judge } from "./verdict.js";
 import { clockText, compareNames, spanText, whyNoAddress } from "./words.js";
 
@@ -59,6 +60,7 @@ function showAll() {
   show(byId("join"), !now.Silence);
   showSettings(now, access.MayConfigure && !now.Silence);
   showUpgrade(now);
+  showVariables(now, access);
   if (isPastNew) {
     isPastNew = false;
     showEvents(past, now.Time, now.Region);

@@ -90,3 +90,14 @@ export function whyNoAddress(text) {
   const port = Number(/^(?:\[[\da-f:.]+\]|[^\s:/[\]]+):(\d{1,5})$/i.exec(text)?.[1] ?? 0);
   return port > 0 && port < 65_536 ? "" : `"${text}" is not an address and port such as 10.0.0.4:4647`;
 }
+
+/** What is wrong with the path of a new variable; empty if nothing is. */
+export function whyNoPath(text) {
+  if (text === "") {
+    return "Enter a path such as app/db";
+  }
+  if (!/^[\w~/-]{1,128}$/.test(text)) {
+    return `"${text}" is not a path of up to 128 letters, digits and characters from -_~/`;
+  }
+  return /^\/|\/\//.test(text) ? `"${text}" must not start with a slash or have two in a row` : "";
+}

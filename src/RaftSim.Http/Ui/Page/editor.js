@@ -1,0 +1,232 @@
+// The open variable. It follows the cluster until the user edits it. A write succeeds only if the variable is as the user saw it.
+
+import { blame, byId, make, say, show } from "./dom.js";
+import { addItem, allowItems, loadItems, pairsOf, readItems, shownText } from "./items.js";
+import { confirm } from "./question.js";
+import { change } from "./store.js";
+import { clockText, whyNoPath } from "./words.js";
+
+// `path` is empty for a variable that is not saved yet. The fields began as `base`, and the cluster has `current`; both are null
+// for a variable that does not exist. `rights` is null until the variable has been read.
+let open = null;
+let isSaving = false;
+let changed = null;
+
+const isSame = (items, other) => JSON.stringify(pairsOf(items)) === JSON.stringify(pairsOf(other));
+const isTyped = items => readItems().items !== undefined && isSame(readItems().items, items);
+const isEdited = () => open !== null && !isTyped(open.base?.Items);
+const isInConflict = () => isEdited() && open.current?.ModifyIndex !== open.base?.ModifyIndex;
+const typedPath = () => open.path || byId("path").value.trim();
+
+/** The path of the open variable and its last known state; null if no saved variable is open. */
+export const opened = () => open?.path ? { path: open.path, known: open.current } : null;
+
+/** Sets the function that reads the variables again. */
+export const onChange = refresh => changed = refresh;
+
+/** Opens a variable, or a new one for an empty path. Asks first if that would discard what the user has typed. */
+export function openVariable(path, start = "") {
+  leave(() => {
+    open = { path, base: null, current: null, rights: path ? null : { MayRead: true, MayWrite: true } };
+    loadItems({});
+    if (!path) {
+      addItem();
+    }
+    byId("path").value = start;
+    blame(byId("path"), "");
+    tell("");
+    update();
+    byId(path ? "variable-title" : "path").focus();
+  });
+}
+
+function leave(next) {
+  const proceed = () => {
+    next();
+    changed();
+  };
+  if (isEdited()) {
+    confirm("Discard your changes?", [`The changes to ${typedPath() || "the new variable"} are not saved.`], "Discard", () => {
+      byId("question").close();
+      proceed();
+    });
+  } else {
+    proceed();
+  }
+}
+
+function close() {
+  open = null;
+  loadItems({});
+  update();
+  byId("prefix").focus();
+}
+
+/** Takes the variable as the cluster has it now. */
+export function takeVariable(variable, rights) {
+  if (isSaving) {
+    return;
+  }
+  const isChanged = variable?.ModifyIndex !== open.base?.ModifyIndex || !isSame(variable?.Items, open.base?.Items);
+  Object.assign(open, { current: variable, rights });
+  if (isChanged && !isEdited()) {
+    loadItems(variable?.Items);
+    open.base = variable;
+
+    // A token that may only write has nothing but this message.
+    if (rights.MayRead) {
+      tell("");
+    }
+  } else if (variable?.Items && (isTyped(variable.Items) || (open.base && isSame(variable.Items, open.base.Items)))) {
+    // Nothing would be lost: only the lock has changed, or the cluster has what was typed.
+    open.base = variable;
+  }
+  update();
+}
+
+function factsText({ path, current, rights }) {
+  if (!path || !rights) {
+    return path ? "Reading…" : "";
+  }
+  const hidden = rights.MayRead ? "" : "This token may not read it.";
+  return current
+    ? `Changed at ${clockText(current.ModifyTime / 1e6, Date.now())}, ModifyIndex ${current.ModifyIndex}. ${hidden}`
+    : hidden || "It has been deleted.";
+}
+
+function update() {
+  show(byId("variable"), open !== null);
+  if (open === null) {
+    return;
+  }
+  const { path, current, rights } = open, lock = current?.Lock;
+  const hasFields = !path || isEdited() || current?.Items !== undefined, mayWrite = hasFields && rights.MayWrite;
+  say(byId("variable-title"), path || "New variable");
+  say(byId("variable-facts"), factsText(open));
+  say(byId("variable-lock"), lock ? `Locked, with a TTL of ${lock.TTL}. Only the lock's holder can change or delete it.` : "");
+  show(byId("path-field"), !path);
+  show(byId("items"), hasFields);
+  allowItems(mayWrite);
+  offer("variable-save", mayWrite, !isSaving && (!path || (isEdited() && !lock)));
+  offer("variable-undo", path !== "" && (mayWrite || isEdited()), !isSaving && isEdited());
+  offer("variable-delete", path !== "" && current !== null && rights.MayDestroy, !isSaving && !lock);
+  offer("overwrite", mayWrite, !isSaving && !lock);
+  showConflict(current);
+}
+
+// A disabled button would lose the focus.
+function offer(id, isShown, isEnabled) {
+  show(byId(id), isShown);
+  byId(id).setAttribute("aria-disabled", !isEnabled);
+}
+
+function showConflict(current) {
+  const isShown = isInConflict(), theirs = byId("conflict-items"), version = isShown ? JSON.stringify(current) : "";
+  show(byId("conflict"), isShown);
+  say(byId("conflict-text"), !isShown ? "" : !current ? "This variable was deleted elsewhere. Your text is still here."
+    : `${open.path ? "This variable was changed elsewhere" : "This variable exists already"}.`
+      + (current.Items ? " It now has:" : ""));
+  say(byId("overwrite"), current ? "Overwrite it with my text" : "Create it again");
+  if (theirs.version !== version) {
+    theirs.version = version;
+    theirs.replaceChildren(...pairsOf(isShown ? current?.Items : {}).flatMap(([key, value]) =>
+      [make("dt", { textContent: shownText(key, true) }), make("dd", { textContent: shownText(value, false) })]));
+  }
+}
+
+function tell(text, isError = false) {
+  say(byId("variable-result"), text);
+  byId("variable-result").classList.toggle("error", isError);
+}
+
+// Writes the fields if the cluster still has `expected`.
+async function save(expected) {
+  const saved = open, path = typedPath(), { items, wrong, problem } = readItems();
+  if (!saved.path && !blame(byId("path"), whyNoPath(path))) {
+    byId("path").focus();
+  } else if (wrong) {
+    blame(wrong, problem);
+    wrong.focus();
+  } else if (pairsOf(items).length === 0) {
+    tell("Not saved: a variable needs at least one item.", true);
+  } else {
+    isSaving = true;
+    tell("Saving…");
+    update();
+    const result = await change(path, expected?.ModifyIndex ?? 0, items).catch(error => ({ error }));
+    isSaving = false;
+    if (open === saved) {
+      conclude(path, result);
+    }
+    update();
+    changed();
+  }
+}
+
+const Refusals = { locked: "the variable is locked", changed: "the variable was changed elsewhere" };
+
+function conclude(path, { refusal, variable = open.current, error }) {
+  if (error) {
+    tell(error.message, true);
+  } else if (refusal) {
+    open.current = variable;
+    tell(`Not saved: ${refusal === "changed" && !open.path ? "this path is in use" : Refusals[refusal]}.`, true);
+  } else {
+    Object.assign(open, { path, base: variable, current: variable });
+    tell("Saved.");
+  }
+}
+
+function askToDelete() {
+  const { path, current } = open;
+  confirm(`Delete ${path}?`, ["All its keys and values are deleted. This cannot be undone."], "Delete", async () => {
+    const { refusal, variable, error } = await change(path, current.ModifyIndex, null).catch(thrown => ({ error: thrown }));
+    if (variable === null && open?.path === path) {
+      byId("question").close();
+      close();
+    }
+    changed();
+    return variable === null ? "" : error?.message ?? `Not deleted: ${Refusals[refusal]}.`;
+  });
+}
+
+const Buttons = {
+  "variable-save": () => save(open.base),
+  overwrite: () => {
+    byId("variable-save").focus();
+    save(open.current);
+  },
+  "variable-undo": () => {
+    open.base = open.current;
+    loadItems(open.base?.Items);
+    tell("");
+    update();
+  },
+  "variable-delete": askToDelete,
+  "variable-close": () => leave(close),
+  "item-add": () => addItem().key.input.focus(),
+};
+
+for (const [id, act] of Object.entries(Buttons)) {
+  byId(id).addEventListener("click", event => {
+    event.preventDefault();
+    if (byId(id).getAttribute("aria-disabled") !== "true") {
+      act();
+    }
+  });
+}
+
+byId("variable").addEventListener("input", event => {
+  if (event.target === byId("path")) {
+    blame(byId("path"), "");
+    open.current = null;
+  }
+  tell("");
+  update();
+});
+
+addEventListener("beforeunload", event => {
+  if (isEdited()) {
+    event.preventDefault();
+  }
+});

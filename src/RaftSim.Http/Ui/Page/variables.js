@@ -1,0 +1,103 @@
+// The list of variables. It is read again whenever the server has applied more of the log. A blocking query would hold a second
+// connection, and a browser has only six to a server for all of its tabs.
+
+import { arrange, byId, make, say, show } from "./dom.js";
+import { onChange, opened, openVariable, takeVariable } from "./editor.js";
+import { list, read, rightsOf, setRoot } from "./store.js";
+import { clockText } from "./words.js";
+
+const PageSize = 10;
+const Patience = 8_000;
+
+// The tokens of the pages up to the one that is shown, and that of the next.
+let tokens = [""];
+let next = null;
+let rows = new Map();
+let isStale = false;
+let isRestricted = false;
+
+// The state of the cluster that was last read, and the reading that is under way.
+let seen = "";
+let reading = null;
+
+const prefix = () => byId("prefix").value.trim();
+
+/** Shows the section if the server has variables, and follows their changes. */
+export function showVariables(now, access) {
+  [byId("variables"), byId("to-variables")].forEach(element => show(element, Boolean(access.Variables)));
+  const state = JSON.stringify([now.Id, now.Applied, now.Leader, access]);
+  if (access.Variables && state !== seen && reading === null) {
+    setRoot(access.Variables);
+    [seen, isStale, isRestricted] = [state, !now.Leader, !access.MayManage];
+    refresh();
+  }
+}
+
+// Replaces a reading that is under way: its result may be older than what the user has just done.
+async function refresh() {
+  reading?.abort();
+  const mine = reading = new AbortController(), timer = setTimeout(() => mine.abort(), Patience);
+  const options = { isStale, signal: mine.signal }, { path, known } = opened() ?? {};
+  const result = await readAll(path, known, options).catch(error => ({ error }));
+  clearTimeout(timer);
+  if (reading !== mine) {
+    return;
+  }
+  reading = null;
+  say(byId("variables-error"), result.error ? `Cannot read the variables: ${result.error.message}` : "");
+  say(byId("variables-stale"), options.isStale ? "may be outdated: there is no leader" : "");
+  if (result.error) {
+    seen = "";
+  } else if (result.page.variables.length === 0 && tokens.length > 1) {
+    turn(tokens.slice(0, -1));
+  } else {
+    showPage(result.page, result.rights);
+    if (path) {
+      takeVariable(result.variable, result.rights);
+    }
+  }
+}
+
+async function readAll(path, known, options) {
+  const rights = await rightsOf(path ?? "", options);
+  const [page, variable] = await Promise.all([
+    list(prefix(), tokens.at(-1), PageSize, options), path && read(path, known, rights.MayRead, options)]);
+  return { rights, page, variable };
+}
+
+function makeRow(path) {
+  const [name, lock, time] = [{ className: "path", textContent: path }, { className: "badge" }, { className: "small" }]
+    .map(properties => make("span", properties));
+  const button = make("button", { type: "button", onclick: () => openVariable(path) }, name, lock, time);
+  return { element: make("li", {}, button), button, lock, time };
+}
+
+function showPage(page, rights) {
+  rows = new Map(page.variables.map(({ Path }) => [Path, rows.get(Path) ?? makeRow(Path)]));
+  for (const variable of page.variables) {
+    const row = rows.get(variable.Path);
+    say(row.lock, variable.Lock ? "locked" : "");
+    say(row.time, clockText(variable.ModifyTime / 1e6, Date.now()));
+    row.button.setAttribute("aria-current", variable.Path === opened()?.path);
+  }
+  arrange(byId("paths"), [...rows.values()].map(row => row.element));
+  say(byId("no-paths"), rows.size > 0 ? "" : `No variables${prefix() ? " with this prefix" : ""}`
+    + `${isRestricted ? " that this token may list" : ""}.`);
+  next = page.next;
+  show(byId("variable-new"), rights.MayCreate);
+  show(byId("pages"), tokens.length > 1 || next !== null);
+  say(byId("page-number"), `page ${tokens.length}`);
+  byId("page-back").setAttribute("aria-disabled", tokens.length === 1);
+  byId("page-next").setAttribute("aria-disabled", next === null);
+}
+
+function turn(to) {
+  [tokens, next] = [to, null];
+  refresh();
+}
+
+onChange(refresh);
+byId("prefix").addEventListener("input", () => turn([""]));
+byId("page-back").addEventListener("click", () => tokens.length > 1 && turn(tokens.slice(0, -1)));
+byId("page-next").addEventListener("click", () => next !== null && turn([...tokens, next]));
+byId("variable-new").addEventListener("click", () => openVariable("", prefix()));

@@ -1,0 +1,50 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Http.Ui;
+
+/// <summary>What the page must know to offer variables: where their API is, and what its token may do with them.</summary>
+internal sealed class PageVariables(ApiCalls calls)
+{
+    /// <summary>Where a lab serves variables once more, through any server that runs.</summary>
+    public const string LabPrefix = "/ui/lab";
+
+    /// <summary>
+    /// Returns the root of the API for variables, relative to the page. It is empty if the page's route group has none.
+    /// </summary>
+    /// <param name="context">A request for a path directly below <c>/ui/</c>.</param>
+    public static string RootOf(HttpContext context)
+    {
+        string own = PatternOf(context.GetEndpoint());
+        string group = own[..Math.Max(0, own.LastIndexOf("/ui/", StringComparison.Ordinal))];
+        return IsBelow(LabPrefix) ? "lab/v1/" : IsBelow("") ? "../v1/" : "";
+
+        bool IsBelow(string prefix) => context.RequestServices.GetService<EndpointDataSource>()?.Endpoints.Any(endpoint =>
+            endpoint.DisplayName is "/v1/vars"
+            && PatternOf(endpoint).StartsWith($"{group}{prefix}/v1/", StringComparison.Ordinal)) == true;
+
+        static string PatternOf(Endpoint? endpoint) => (endpoint as RouteEndpoint)?.RoutePattern.RawText ?? "";
+    }
+
+    /// <summary><c>GET /ui/rights?path=PATH</c>.</summary>
+    public Task RightsAsync(HttpContext context) => calls.ServeAsync(context, async request =>
+    {
+        if ((request.Method is "GET" ? request.Denial : ApiCalls.WrongMethod) is { } refusal)
+        {
+            return refusal;
+        }
+
+        Caller caller = await calls.Access.CallerOfAsync(context, request.Server, null, isChange: false).ConfigureAwait(false);
+        RightsView rights = new(
+            MayCreate: caller.Has(AccessRights.Management) || caller.Paths.Any(static rule => rule.AllowsWriting),
+            May(PathCapabilities.Read),
+            May(PathCapabilities.Write),
+            May(PathCapabilities.Destroy));
+        return Answer.Json(JsonSerializer.SerializeToUtf8Bytes(rights, PageJson.Default.RightsView));
+
+        bool May(PathCapabilities needed) => new ApiCaller(caller).May(needed, "default", request.Query.First("path") ?? "");
+    });
+}
