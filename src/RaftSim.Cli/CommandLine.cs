@@ -4,6 +4,7 @@ using System.CommandLine.Help;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Acl;
 using RaftSim.Cli.Commands.Status;
+using RaftSim.Cli.Commands.Vars;
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Completion;
 using RaftSim.Cli.Output;
@@ -73,6 +74,7 @@ public static class CommandLine
             ClusterCommand.Create(terminal),
             ServerCommand.Create(terminal),
             StatusCommand.Create(terminal),
+            VarCommand.Create(terminal),
             SimulateCommand.Create(terminal),
             WhatIfCommand.Create(terminal),
             StorageCommand.Create(terminal),

@@ -65,6 +65,9 @@ public sealed record Terminal
     /// </summary>
     public Action<IReadOnlyDictionary<string, string>>? Restart { get; init; }
 
+    /// <summary>Whether the program has the process to itself, and does not run inside another one.</summary>
+    internal bool IsOfProcess => Restart is not null;
+
     /// <summary>Creates the terminal of this process.</summary>
     /// <param name="interruption">The signals of the process.</param>
     public static Terminal OfProcess(Interruption interruption)

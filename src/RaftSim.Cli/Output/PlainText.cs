@@ -26,6 +26,9 @@ internal static class PlainText
         return terminal with { Out = new Writer(terminal.Out), Error = new Writer(terminal.Error) };
     }
 
+    /// <summary>Returns the output behind a guarded one, for data that a file or a program must get exactly.</summary>
+    public static TextWriter Unguard(TextWriter guarded) => ((Writer)guarded).Inner;
+
     /// <summary>Returns a display that writes colours to a guarded output, whether that is a terminal or not.</summary>
     public static IAnsiConsole Colour(TextWriter guarded)
     {

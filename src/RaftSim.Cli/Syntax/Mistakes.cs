@@ -9,8 +9,9 @@ namespace RaftSim.Cli.Syntax;
 /// <summary>Explains in one line what is wrong with a command line, and what the user may have meant.</summary>
 internal static class Mistakes
 {
-    /// <summary>Whether a command line has a mistake.</summary>
-    public static bool AreIn(ParseResult parsed) => parsed.Errors.Count > 0 || UnknownIn(parsed) is not null;
+    /// <summary>Whether a command line has a mistake. A request for help needs no arguments.</summary>
+    public static bool AreIn(ParseResult parsed) => UnknownIn(parsed) is not null || parsed.Errors.Any(error =>
+        parsed.Action is not GroupedHelp || error.SymbolResult is not ArgumentResult { Tokens.Count: 0, Parent: CommandResult });
 
     /// <summary>Returns the explanation, without a full stop.</summary>
     public static string Explain(ParseResult parsed)

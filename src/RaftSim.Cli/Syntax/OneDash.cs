@@ -6,13 +6,15 @@ namespace RaftSim.Cli.Syntax;
 internal sealed class OneDash
 {
     private readonly HashSet<string> _options = new(StringComparer.Ordinal);
+    private readonly Command _root;
 
     /// <summary>Learns the options of a command and of all its subcommands.</summary>
-    public OneDash(Command root) => Learn(root);
+    public OneDash(Command root) => Learn(_root = root);
 
     /// <summary>Returns the arguments with two dashes before each option. Arguments after <c>--</c> stay as they are.</summary>
     public IReadOnlyList<string> Normalize(IReadOnlyList<string> args)
     {
+        args = VarArguments.Arrange(_root, args);
         string[] options = [.. args.TakeWhile(static arg => arg is not "--")];
         return [.. options.Select(Normalize).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }

@@ -81,6 +81,8 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
             "restore" => "old.snap",
             "apply" => "board old.snap",
             "info" or "update" or "delete" => "board",
+            "get" or "watch" or "purge" => "a",
+            "put" or "lock" => "a k=v",
             _ => "",
         };
 

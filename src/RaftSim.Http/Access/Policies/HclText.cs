@@ -1,10 +1,11 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
 
 namespace RaftSim.Http.Access.Policies;
 
-/// <summary>Reads HCL 1, the language of Nomad's policies.</summary>
+/// <summary>Reads HCL 1, the language of Nomad's policies and of its files with variables.</summary>
 internal sealed partial class HclText
 {
     private const char End = '\0';
@@ -12,6 +13,7 @@ internal sealed partial class HclText
     private readonly string _text;
     private readonly List<string> _keys = [];
     private readonly StringBuilder _string = new();
+    private readonly List<byte> _bytes = [];
     private int _at;
 
     private HclText(string text) => _text = text;
@@ -118,7 +120,7 @@ internal sealed partial class HclText
         throw Wrong("a value, such as a string in double quotes");
     }
 
-    // Quotes and line breaks within ${ } do not end a string.
+    // Quotes and line breaks within ${ } do not end a string, and escapes there stay as they are.
     private string ReadString()
     {
         _string.Clear();
@@ -136,20 +138,42 @@ internal sealed partial class HclText
                 '}' when braces > 0 => -1,
                 _ => 0,
             };
-            _string.Append(Current == '\\' ? ReadEscape() : Current);
+            int start = _at;
+            (long code, bool isByte) = Current == '\\' ? ReadEscape() : (Current, false);
+            if (braces > 0 || _at == start)
+            {
+                Flushed().Append(_text, start, _at + 1 - start);
+            }
+            else if (isByte)
+            {
+                _bytes.Add((byte)code);
+            }
+            else
+            {
+                // Half a surrogate pair, or a number beyond Unicode, becomes U+FFFD.
+                Flushed().Append((Rune.TryCreate((uint)code, out Rune rune) ? rune : Rune.ReplacementChar).ToString());
+            }
         }
 
         _at++;
-        return _string.ToString();
+        return Flushed().ToString();
     }
 
-    // Stops at the last character of the escape. No valid value has characters beyond ASCII, so these need not be exact.
-    private char ReadEscape()
+    // Several escaped bytes may be one character in UTF-8.
+    private StringBuilder Flushed()
+    {
+        _string.Append(Encoding.UTF8.GetString(CollectionsMarshal.AsSpan(_bytes)));
+        _bytes.Clear();
+        return _string;
+    }
+
+    // Stops at the last character of the escape.
+    private (long Code, bool IsByte) ReadEscape()
     {
         _at++;
         if ("abfnrtv\\\"".IndexOf(Current, StringComparison.Ordinal) is >= 0 and var simple)
         {
-            return "\a\b\f\n\r\t\v\\\""[simple];
+            return ("\a\b\f\n\r\t\v\\\""[simple], true);
         }
 
         (int digits, int radix) = Current switch { 'x' => (2, 16), 'u' => (4, 16), 'U' => (8, 16), _ => (3, 8) };
@@ -162,10 +186,10 @@ internal sealed partial class HclText
             code = digit >= 0 && digit < radix ? (code * radix) + digit : throw Wrong("an escape such as \\n or \\u0041");
         }
 
-        return (char)Math.Min(code, char.MaxValue);
+        return (code, digits < 4 && code <= byte.MaxValue);
     }
 
-    // <<NAME or <<-NAME, and the lines up to one with that name.
+    // <<NAME or <<-NAME, and the lines up to one with that name. The dash removes the indentation of that line from all.
     private string ReadHereDocument()
     {
         ReadOnlySpan<char> start = ReadLine().TrimEnd('\r');
@@ -182,11 +206,21 @@ internal sealed partial class HclText
             int last = _at;
             if (ReadLine().TrimStart().TrimEnd('\r').SequenceEqual(name))
             {
-                return _text[first..last];
+                return start[2] == '-' ? Unindent(_text[first..last], _text[last.._at]) : _text[first..last];
             }
         }
 
         throw Wrong("lines between <<NAME and NAME");
+    }
+
+    // As in HCL 1, the text stays as it is if one of its lines, even an empty one, lacks the indentation.
+    private static string Unindent(string text, string lastLine)
+    {
+        string indent = lastLine[..^lastLine.AsSpan().TrimStart().Length];
+        string[] lines = text.Split('\n')[..^1];
+        return Array.TrueForAll(lines, line => line.StartsWith(indent, StringComparison.Ordinal))
+            ? string.Concat(lines.Select(line => line[indent.Length..] + "\n"))
+            : text;
     }
 
     private ReadOnlySpan<char> ReadLine()

@@ -1,0 +1,187 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using RaftSim.Http.Access.Policies;
+
+namespace RaftSim.Cli.Commands.Vars;
+
+/// <summary>Reads a variable from arguments, files and the standard input.</summary>
+/// <param name="terminal">The input and the current folder.</param>
+/// <param name="format">The value of <c>-in</c>, if it was given.</param>
+/// <param name="space">The value of <c>-namespace</c>, if it was given.</param>
+internal sealed class VarInput(Terminal terminal, string? format, string? space)
+{
+    // Room for the largest variable with every character escaped.
+    private const int BytesMax = 1 << 20;
+
+    private bool _hasReadInput;
+
+    /// <summary>Reads a specification. Throws <see cref="FormatException"/> with the cause if it is invalid.</summary>
+    public static VarData Parse(string text, bool isHcl) => text.AsSpan().TrimStart() switch
+    {
+        _ when !isHcl => FromJson<VarData>(text),
+        ['{', ..] => HclJson.Read(text).Aggregate(new VarData(), With),
+        _ => HclText.Read(text.Replace("\r\n", "\n", StringComparison.Ordinal)).Aggregate(new VarData(), With),
+    };
+
+    /// <summary>Reads PATH, a specification, or both from the first arguments, and removes those.</summary>
+    public VarData TakeVariable(Queue<string> arguments)
+    {
+        string? path = IsReference(arguments.Peek()) ? null : VarData.CleanPath(arguments.Dequeue());
+        VarData given = arguments.TryPeek(out string? next) && IsReference(next) ? ReadSpecification(arguments.Dequeue()) : new();
+        VarData variable = given with
+        {
+            Namespace = space ?? given.Namespace,
+            Path = path ?? VarData.CleanPath(given.Path is { Length: > 0 } own
+                ? own
+                : throw new UsageException("the specification has no path: add one, or give PATH before it")),
+        };
+
+        // The index of a specification is that of the variable which it names.
+        bool isSame = (path is null || string.Equals(path, given.Path, StringComparison.Ordinal))
+            && string.Equals(variable.Namespace, given.Namespace, StringComparison.Ordinal);
+        return isSame ? variable : variable with { ModifyIndex = 0 };
+    }
+
+    /// <summary>Returns the variable with the items of the arguments. An empty value removes an item.</summary>
+    public VarData WithItems(VarData variable, IEnumerable<string> arguments)
+    {
+        Dictionary<string, string?> items = new(variable.Items?.ToArray() ?? [], StringComparer.Ordinal);
+        HashSet<string> given = new(StringComparer.Ordinal);
+        foreach ((string key, string? value) in arguments.SelectMany(ItemsOf))
+        {
+            items[key] = given.Add(key) ? value : throw new UsageException($"item \"{key}\": must be given only once");
+            if (string.IsNullOrEmpty(value))
+            {
+                items.Remove(key);
+            }
+        }
+
+        return items.Count > 0
+            ? variable with { Items = items }
+            : throw new UsageException($"variable \"{variable.Path}\": must have an item, such as KEY=VALUE, that is not empty");
+    }
+
+    private static bool IsReference(string argument) => argument is "-" or ['@', ..];
+
+    private static string NameOf(string reference) => reference is "-" ? "the standard input" : reference;
+
+    private static T FromJson<T>(string text)
+    {
+        try
+        {
+            return VarData.Read<T>(text);
+        }
+        catch (JsonException e)
+        {
+            // The message of .NET names its own types, and may quote a secret.
+            throw new FormatException(
+                $"line {(e.LineNumber ?? 0) + 1}, column {(e.BytePositionInLine ?? 0) + 1}: expected JSON such as "
+                    + (typeof(T) == typeof(VarData) ? """{"Items":{"KEY":"VALUE"}}; HCL needs -in hcl""" : """{"KEY":"VALUE"}"""),
+                e);
+        }
+    }
+
+    private static VarData With(VarData variable, HclItem item) => item.Name switch
+    {
+        "namespace" => variable with { Namespace = TextOf(item) },
+        "path" => variable with { Path = TextOf(item) },
+        "modify_index" => variable with { ModifyIndex = NumberOf(item) },
+        "create_index" => variable with { CreateIndex = NumberOf(item) },
+        "create_time" or "modify_time" => variable,
+        "items" => variable with { Items = Merge(variable.Items as Dictionary<string, string?>, item) },
+        _ => throw new FormatException(
+            $"\"{item.Name}\": must be namespace, path, items, create_index, modify_index, create_time or modify_time"),
+    };
+
+    private static Dictionary<string, string?> Merge(Dictionary<string, string?>? items, HclItem block)
+    {
+        items ??= new(StringComparer.Ordinal);
+        foreach (HclItem item in block.Inside ?? throw new FormatException("items: must be a block"))
+        {
+            items[item.Name] = TextOf(item);
+        }
+
+        return items;
+    }
+
+    private static string TextOf(HclItem item) =>
+        item.Value.Text ?? throw new FormatException($"\"{item.Name}\": must be a string");
+
+    private static ulong NumberOf(HclItem item) =>
+        ulong.TryParse(item.Value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+            ? number
+            : throw new FormatException($"{item.Name}: must be a whole number");
+
+    private static byte[] ReadAll(Stream stream)
+    {
+        byte[] bytes = new byte[BytesMax + 1];
+        return bytes[..stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
+    }
+
+    private static string Decode(ReadOnlySpan<byte> bytes, string reference) => Utf8.IsValid(bytes)
+        ? Encoding.UTF8.GetString(bytes)
+        : throw new UsageException($"{NameOf(reference)}: must be text in UTF-8; encode other data, for example with base64");
+
+    private IEnumerable<KeyValuePair<string, string?>> ItemsOf(string argument) => argument.Split('=', 2) switch
+    {
+        [string key, string value] when IsReference(value) => [new(key, Decode(ReadBytes(value), value))],
+        [string key, ['\\', '@', ..] value] => [new(key, value[1..])],
+        [string key, string value] => [new(key, value)],
+        [""] => [],
+        _ when IsReference(argument) => ReadDocument(argument, FromJson<Dictionary<string, string?>>),
+        _ => throw new UsageException($"\"{argument}\": must be KEY=VALUE, KEY=@FILE or KEY=-"),
+    };
+
+    private VarData ReadSpecification(string reference)
+    {
+        bool isHcl = Path.GetExtension(reference).ToUpperInvariant() switch
+        {
+            ".HCL" => true,
+            ".JSON" => false,
+            _ when format is not null || reference is "-" => format is "hcl",
+            _ => throw new UsageException($"{reference}: must end with .hcl or .json, unless -in names its format"),
+        };
+        return ReadDocument(reference, text => string.IsNullOrWhiteSpace(text) ? new() : Parse(text, isHcl));
+    }
+
+    // Unlike a value, a document may have any encoding that a byte order mark names.
+    private T ReadDocument<T>(string reference, Func<string, T> parse)
+    {
+        byte[] bytes = ReadBytes(reference);
+        try
+        {
+            return parse(bytes switch
+            {
+                [0xFF, 0xFE, ..] => Encoding.Unicode.GetString(bytes.AsSpan(2)),
+                [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode.GetString(bytes.AsSpan(2)),
+                _ => Decode(bytes, reference).TrimStart('\uFEFF'),
+            });
+        }
+        catch (FormatException e)
+        {
+            throw new UsageException($"{NameOf(reference)}: {e.Message}", e);
+        }
+    }
+
+    private byte[] ReadBytes(string reference)
+    {
+        byte[] bytes = reference is "-" ? ReadInput() : OptionFile.Use("file", reference[1..], terminal.Folder, static path =>
+        {
+            using FileStream file = File.OpenRead(path);
+            return ReadAll(file);
+        });
+        return bytes.Length <= BytesMax
+            ? bytes
+            : throw new UsageException($"{NameOf(reference)}: is too large; a variable has at most 64 KiB");
+    }
+
+    private byte[] ReadInput()
+    {
+        _hasReadInput = _hasReadInput ? throw new UsageException("\"-\": the standard input can be read only once") : true;
+
+        // A reader would drop a byte order mark, and replace what is not UTF-8.
+        return terminal.In is StreamReader piped ? ReadAll(piped.BaseStream) : Encoding.UTF8.GetBytes(terminal.In.ReadToEnd());
+    }
+}

@@ -1,0 +1,200 @@
+namespace RaftSim.Cli.Commands.Vars;
+
+/// <summary>
+/// <c>raftsim var lock</c>. The command runs only within the TTL of the last renewal, counted from the moment when that
+/// renewal was sent. The server counts from a later moment, so the command has ended before the lock expires.
+/// </summary>
+internal sealed class VarLock
+{
+    private const string Failure = "Lock error: ";
+    private const int Conflict = 409;
+
+    // The parts of the TTL after which the lock is renewed, the command gets SIGTERM, and it gets SIGKILL.
+    private const double RenewAt = 0.2;
+    private const double StopAt = 0.8;
+    private const double KillAt = 0.9;
+
+    private static readonly Duration _usual = Duration.Seconds(15);
+
+    private readonly VarRun _run;
+    private readonly VarData _wanted;
+    private readonly string[] _command;
+    private readonly string _path;
+    private readonly TimeSpan _ttl;
+    private readonly Duration _backoff;
+    private readonly Retries _retries;
+    private bool _mayHold;
+    private long _renewed;
+
+    /// <summary>Reads the options and arguments.</summary>
+    public VarLock(VarRun run)
+    {
+        _run = run;
+        Queue<string> arguments = new(run.Options.Arguments);
+        VarData given = run.Options.Input().TakeVariable(arguments);
+        _command = arguments.Count > 0 ? [.. arguments] : throw new UsageException("var lock: needs a command after the path");
+        Duration ttl = run.Options.Span("ttl", given.Lock?.TTL) ?? _usual;
+        Duration delay = run.Options.Span("delay", given.Lock?.LockDelay) ?? _usual;
+        _ttl = ttl <= Duration.Seconds(24 * 3_600)
+            ? ttl.ToTimeSpan()
+            : throw new UsageException($"-ttl \"{ttl}\": must be at most 24h");
+
+        // With an id of our own, a repeated request cannot conflict with the lock that its first attempt has taken.
+        _wanted = given with { Lock = new(Guid.NewGuid().ToString(), ttl.ToString(), delay.ToString()) };
+        _path = VarClient.PathOf(given.Path);
+        _backoff = new[] { run.Options.Span("backoff") ?? _ttl * 1.1, Duration.Seconds(45) }.Min();
+        _retries = Retries.Usual with { Count = (int)(run.Options.Number("max-retry", int.MaxValue) ?? int.MaxValue) };
+    }
+
+    private VarClient Client => _run.Client;
+
+    private TimeProvider Time => _run.Terminal.Time;
+
+    // What proves to the server that a request comes from the holder.
+    private VarData Proof => new() { Namespace = _wanted.Namespace, Lock = new(_wanted.Lock!.ID) };
+
+    /// <summary>Runs the command under the lock, and returns its exit code.</summary>
+    public async Task<int> RunAsync()
+    {
+        using LockedProcess child = new(_run.Terminal);
+        try
+        {
+            if (!await AcquireAsync(child.Interrupted))
+            {
+                return 0;
+            }
+
+            _run.Options.Explain($"Holding the lock; running: {string.Join(' ', _command)}");
+            return await HoldAsync(child, child.RunAsync(_command, _run.Options.Flag("shell")));
+        }
+        catch (OperationCanceledException) when (child.Interrupted.IsCancellationRequested)
+        {
+            return child.InterruptedCode;
+        }
+        finally
+        {
+            await ReleaseAsync();
+        }
+    }
+
+    private async Task<bool> AcquireAsync(CancellationToken interrupted)
+    {
+        ApiReply? seen = null;
+        while (true)
+        {
+            // The read ends when the holder releases the lock. It also gets the items, which taking the lock would remove.
+            (string query, TimeSpan limit) = VarReads.After(seen, _backoff);
+            bool isFirst = seen is null;
+            Retries retries = _retries with { Attempt = limit, Total = limit + _retries.Total };
+            seen = await Client.SendAsync(HttpMethod.Get, _path + query, null, retries, interrupted);
+            VarData? stored = seen.Status is 403 ? null : Client.Found(seen, Failure);
+            if (await TryAcquireAsync(_wanted with { Items = _wanted.Items ?? stored?.Items }, interrupted))
+            {
+                return true;
+            }
+
+            bool returns = _run.Options.Flag("early-return");
+            if (isFirst && (_run.Terminal.Screen is not null || _run.Options.Flag("verbose")))
+            {
+                _run.Terminal.Error.WriteLine($"\"{_wanted.Path}\" is locked; {(returns ? "nothing was run" : "waiting")}");
+            }
+
+            if (returns)
+            {
+                return false;
+            }
+
+            await (seen.Status is 403 ? Task.Delay(_backoff.ToTimeSpan(), Time, interrupted) : Client.PauseAsync(interrupted));
+        }
+    }
+
+    private async Task<bool> TryAcquireAsync(VarData variable, CancellationToken interrupted)
+    {
+        _mayHold = true;
+        ApiReply reply = await Client.SendAsync(HttpMethod.Put, _path + "?lock-acquire", variable, _retries, interrupted);
+        _mayHold = reply.Status is 200 || Client.IsInDoubt;
+        if (reply.Status is 200)
+        {
+            // The TTL may have begun with an earlier attempt, so only a renewal shows how long the lock lasts.
+            reply = await RenewAsync(interrupted);
+        }
+
+        return reply.Status switch
+        {
+            200 => Time.GetElapsedTime(_renewed) < _ttl * StopAt,
+            Conflict => false,
+            _ => throw Client.Error(reply, Failure),
+        };
+    }
+
+    private async Task<ApiReply> RenewAsync(CancellationToken cancellation)
+    {
+        Retries retries = _retries with { Attempt = Shorter(_ttl / 4), Total = _ttl };
+        ApiReply reply = await Client.SendAsync(HttpMethod.Put, _path + "?lock-renew", Proof, retries, cancellation);
+        _renewed = reply.Status is 200 ? Client.LastSent : _renewed;
+        return reply;
+    }
+
+    private async Task<int> HoldAsync(LockedProcess child, Task<int> exit)
+    {
+        using CancellationTokenSource ended = new();
+        Task<string> loss = KeepAsync(ended.Token);
+        if (await Task.WhenAny(exit, loss) == exit)
+        {
+            await ended.CancelAsync();
+            await ((Task)loss).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return await exit;
+        }
+
+        await child.StopAsync(Shorter(Left(KillAt)));
+        throw UsageException.Whole($"{Failure}the command was stopped, because {await loss}");
+    }
+
+    // Renews the lock for as long as that succeeds, and returns why it no longer does.
+    private async Task<string> KeepAsync(CancellationToken ended)
+    {
+        while (true)
+        {
+            await Task.Delay(Left(RenewAt), Time, ended);
+            using CancellationTokenSource late = new(Left(StopAt), Time);
+            using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, ended);
+            try
+            {
+                if (await RenewAsync(either.Token) is { Status: not 200 } refusal)
+                {
+                    _mayHold = refusal.Status is not (Conflict or 404);
+                    return $"the lock of \"{_wanted.Path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {refusal.Problem}";
+                }
+            }
+            catch (OperationCanceledException) when (!ended.IsCancellationRequested)
+            {
+                return $"the cluster has not renewed the lock of \"{_wanted.Path}\" in time";
+            }
+        }
+    }
+
+    // A lock that is not released expires, so a failure here does not change the exit code.
+    private async Task ReleaseAsync()
+    {
+        if (!_mayHold)
+        {
+            return;
+        }
+
+        _run.Options.Explain("Releasing the lock");
+        bool isLive = _renewed != 0 && Left(StopAt) > TimeSpan.Zero;
+        Retries retries = isLive ? _retries : new(TimeSpan.FromSeconds(2), TimeSpan.Zero);
+        ApiReply reply = await Client.SendAsync(HttpMethod.Put, _path + "?lock-release", Proof, retries, CancellationToken.None);
+
+        // A repeated release is refused if its first attempt was carried out.
+        if (isLive && reply.Status is not 200 && (VarClient.IsPassing(reply) || !Client.IsInDoubt))
+        {
+            _run.Terminal.Error.WriteLine(CommandLine.LineOf($"The lock was not released, and will expire: {reply.Problem}"));
+        }
+    }
+
+    // Limits a part of a long TTL.
+    private static TimeSpan Shorter(TimeSpan span) => span < Retries.Usual.Attempt ? span : Retries.Usual.Attempt;
+
+    private TimeSpan Left(double part) => TimeSpan.FromTicks(Math.Max(0, ((_ttl * part) - Time.GetElapsedTime(_renewed)).Ticks));
+}

@@ -1,0 +1,97 @@
+using System.CommandLine;
+using System.Globalization;
+
+namespace RaftSim.Cli.Commands.Vars;
+
+/// <summary>The options and arguments of one run of a <c>var</c> command. An invalid value is an error that names it.</summary>
+internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
+{
+    /// <summary>All arguments that are not options.</summary>
+    public string[] Arguments => [.. parsed.CommandResult.Command.Arguments
+        .SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(static token => token.Value)];
+
+    /// <summary>The path, for a command that has no other argument.</summary>
+    public string Path => VarData.CleanPath(Arguments[0]);
+
+    /// <summary>The index of <c>-check-index</c>.</summary>
+    public ulong? CheckIndex => Number("check-index", ulong.MaxValue);
+
+    /// <summary>Creates an option whose value is one of some words.</summary>
+    public static Option<string?> Choice(string name, string description, params string[] words)
+    {
+        Option<string?> option = ApiOptions.Value(name, string.Join('|', words), description);
+        option.CompletionSources.Add(words);
+        return option;
+    }
+
+    /// <summary>Creates an option of Nomad's that exists only to be refused by its name.</summary>
+    public static Option<string?> Refused(string name) => new("--" + name) { Hidden = true };
+
+    /// <summary>Refuses what Nomad's commands have and these lack, and a namespace that the command cannot use.</summary>
+    public void Check()
+    {
+        if (Text("template") is not null || Text("out") is "go-template")
+        {
+            throw new UsageException("-template, -out go-template: templates are not supported; -out json prints all the data");
+        }
+
+        if (Text("filter") is { } filter)
+        {
+            throw new UsageException($"-filter \"{filter}\": filters are not supported; give a prefix, or filter -out json");
+        }
+
+        if (Text("namespace") is "*" && parsed.CommandResult.Command.Name is not "list")
+        {
+            throw new UsageException("-namespace \"*\": only var list takes the wildcard");
+        }
+    }
+
+    /// <summary>Returns the value of an option; <see langword="null"/> if it is missing or empty.</summary>
+    public string? Text(string name) =>
+        Find(name) is Option<string?> option && parsed.GetValue(option) is { Length: > 0 } value ? value : null;
+
+    /// <summary>Returns a flag.</summary>
+    public bool Flag(string name) => Find(name) is Option<bool> option && parsed.GetValue(option);
+
+    /// <summary>Returns the value of an option that <see cref="Choice"/> has created.</summary>
+    public string? Word(string name) => Text(name) is var word && Find(name)?.HelpName?.Split('|') is { } words
+        && word is not null && !words.Contains(word, StringComparer.Ordinal)
+            ? throw new UsageException($"-{name} \"{word}\": must be {string.Join(", ", words[..^1])} or {words[^1]}")
+            : word;
+
+    /// <summary>Returns the format of the output. By default, a file or a program gets JSON.</summary>
+    public string Format(string onTerminal) => Word("out") ?? (terminal.Display is null ? "json" : onTerminal);
+
+    /// <summary>Returns a whole number.</summary>
+    public ulong? Number(string name, ulong most) => Text(name) switch
+    {
+        null => null,
+        string text when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+            && number <= most => number,
+        string text => throw new UsageException($"-{name} \"{text}\": must be a whole number from 0 to {most}"),
+    };
+
+    /// <summary>Returns a duration, from the option or else from a text that stands in for it.</summary>
+    public Duration? Span(string name, string? otherwise = null) => (Text(name) ?? otherwise) switch
+    {
+        null or "" => null,
+        string text when Duration.TryParse(text, out Duration span, out _) && span >= Duration.Zero =>
+            span == Duration.Zero ? null : span,
+        string text => throw new UsageException($"-{name} \"{text}\": must be a positive duration such as 15s or 2m"),
+    };
+
+    /// <summary>Returns a reader of specifications and items.</summary>
+    public VarInput Input() => new(terminal, Word("in"), Text("namespace"));
+
+    /// <summary>Prints a line on the error output if <c>-verbose</c> is given.</summary>
+    public void Explain(string line)
+    {
+        if (Flag("verbose"))
+        {
+            terminal.Error.WriteLine(line);
+        }
+    }
+
+    private Option? Find(string name) => parsed.CommandResult.Command.Options
+        .FirstOrDefault(option => string.Equals(option.Name, "--" + name, StringComparison.Ordinal));
+}

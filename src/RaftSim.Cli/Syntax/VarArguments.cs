@@ -1,0 +1,46 @@
+using System.CommandLine;
+using RaftSim.Cli.Commands.Vars;
+
+namespace RaftSim.Cli.Syntax;
+
+/// <summary>
+/// Keeps the parser away from the arguments of <c>raftsim var</c>. It would replace <c>@FILE</c> by the words in the file, and
+/// take the options of the command that <c>var lock</c> runs for its own.
+/// </summary>
+internal static class VarArguments
+{
+    /// <summary>Returns the options, each as one word, then <c>--</c> and the arguments. Other commands stay the same.</summary>
+    public static IReadOnlyList<string> Arrange(Command root, IReadOnlyList<string> args)
+    {
+        if (args is not [VarCommand.Name, string name, ..] || Below(Below(root, VarCommand.Name), name) is not { } command)
+        {
+            return args;
+        }
+
+        List<string> options = [];
+        List<string> arguments = [];
+        Queue<string> rest = new(args.Skip(2));
+        while (rest.TryDequeue(out string? word) && word is not "--")
+        {
+            if (word is ['-', _, ..])
+            {
+                options.Add(TakesValue(command, word) && rest.TryDequeue(out string? value) ? $"{word}={value}" : word);
+                continue;
+            }
+
+            arguments.Add(word);
+            if (name is "lock" && arguments.Count > 1 && word is not ['@', ..])
+            {
+                break;
+            }
+        }
+
+        return [VarCommand.Name, name, .. options, "--", .. arguments, .. rest];
+    }
+
+    private static Command? Below(Command? command, string name) =>
+        command?.Subcommands.FirstOrDefault(sub => string.Equals(sub.Name, name, StringComparison.Ordinal));
+
+    private static bool TakesValue(Command command, string word) => command.Options.Any(option =>
+        option.Arity.MinimumNumberOfValues > 0 && option.Name.AsSpan(2).SequenceEqual(word.AsSpan().TrimStart('-')));
+}

@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>A web server for the replies that a real cluster gives only in rare moments.</summary>
+internal sealed class ScriptedServer : IAsyncDisposable
+{
+    private readonly ConcurrentQueue<string> _requests = new();
+    private readonly WebApplication _web;
+
+    private ScriptedServer(Func<string, string?> answer)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        _web = builder.Build();
+        _web.Urls.Add("http://127.0.0.1:0");
+        _web.Run(async context =>
+        {
+            using StreamReader body = new(context.Request.Body);
+            string request = $"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} "
+                + await body.ReadToEndAsync(context.RequestAborted);
+            string? reply = "404 ";
+            if (context.Request.Path != "/ui/lab")
+            {
+                _requests.Enqueue(request);
+                reply = answer(request);
+            }
+
+            await Task.Delay(reply is null ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, context.RequestAborted);
+            context.Response.StatusCode = int.Parse(reply![..3], null);
+            await context.Response.WriteAsync(reply[4..], context.RequestAborted);
+        });
+    }
+
+    /// <summary>The option that names this server.</summary>
+    public string Option => "-address=" + _web.Urls.Single();
+
+    /// <summary>Each request so far, as "METHOD PATH BODY".</summary>
+    public string[] Requests => [.. _requests];
+
+    /// <summary>Starts a server. The function returns "STATUS BODY" for a request, or null to leave it unanswered.</summary>
+    public static async Task<ScriptedServer> StartAsync(Func<string, string?> answer)
+    {
+        ScriptedServer server = new(answer);
+        await server._web.StartAsync();
+        return server;
+    }
+
+    /// <summary>Starts a server that gives these replies in turn, and then none.</summary>
+    public static Task<ScriptedServer> StartAsync(params string[] replies)
+    {
+        ConcurrentQueue<string> left = new(replies);
+        return StartAsync(_ => left.TryDequeue(out string? reply) ? reply : null);
+    }
+
+    public ValueTask DisposeAsync() => _web.DisposeAsync();
+}
