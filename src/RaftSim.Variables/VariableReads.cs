@@ -39,12 +39,13 @@ internal static class VariableReads
         }
 
         string prefix = call.Parameter("prefix") ?? "";
-        byte[] start = Encoding.UTF8.GetBytes(prefix);
         string? from = NamespaceOf(call) is Default or "*" ? FirstPath(call.Parameter("next_token") ?? "") : null;
+        ApiCaller? reader = null;
         return call.ReadAsync(
             isAllowed: static _ => true,
-            read: caller => PageAsync(call, caller, prefix, from),
-            isRelevant: changed => from is not null && changed.Span.StartsWith(start));
+            read: caller => PageAsync(call, reader = caller, prefix, from),
+            isRelevant: changed => from is not null && Encoding.UTF8.GetString(changed.Span) is var path
+                && path.StartsWith(prefix, StringComparison.Ordinal) && reader!.May(PathCapabilities.List, Default, path));
     }
 
     // Returns null for a token that sorts after the whole namespace.

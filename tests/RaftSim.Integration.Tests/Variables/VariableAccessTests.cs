@@ -135,6 +135,26 @@ public sealed class VariableAccessTests
         Assert.Equal(403, (await watch).Status);
     }
 
+    // Goal: a waiting list is not woken by a hidden variable, because its prefix would then reveal that path.
+    [Fact]
+    public async Task A_waiting_list_ignores_hidden_variables()
+    {
+        await using ServerHost host = await VariableApiTests.AloneAsync();
+        WaitingServer waiting = new(host);
+        await using GuardedApi api = await OfAsync(waiting);
+        await api.BootstrapAsync();
+        await api.PutPolicyAsync("ops", Policy("shown", "list"));
+        (_, string token) = await api.NewTokenAsync();
+
+        Task<Reply> watch = api.GetAsync("/v1/vars?index=1", token);
+        await waiting.NextWaitAsync();
+        await api.PutAsync("/v1/var/hidden", Secret);
+        await Task.WhenAny(watch, waiting.NextWaitAsync());
+        await api.PutAsync("/v1/var/shown", Secret);
+
+        Assert.Equal("shown", AllOf(await watch, "Path"));
+    }
+
     private static string Policy(string path, string capability, string space = "default") =>
         $$"""namespace "{{space}}" { variables { path "{{path}}" { capabilities = ["{{capability}}"] } } }""";
 }
