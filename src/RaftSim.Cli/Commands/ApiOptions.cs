@@ -87,7 +87,7 @@ internal static class ApiOptions
         ApiAddress address = ApiAddress.Parse(given.Source, given.Value);
         ApiCertificates certificates = new(
             Read(_caCert), Read(_caPath), Read(_clientCert), Read(_clientKey), Read(_serverName),
-            _skipVerify.Flag(parsed) ?? Switch(terminal, _skipVerify.Variable));
+            SkipsVerify(parsed, terminal));
         OperatorClient client = new(
             address.Url, option, certificates.Load(terminal.Folder, new Uri(address.Url).IdnHost, terminal.Time));
         client.AddParameter("region", Read(_region)?.Value);
@@ -97,6 +97,11 @@ internal static class ApiOptions
 
         GivenValue? Read(General general) => general.Read(parsed, terminal);
     }
+
+    /// <summary>Whether an option or a variable about TLS is set.</summary>
+    public static bool MentionsTls(ParseResult parsed, Terminal terminal) =>
+        new[] { _caCert, _caPath, _clientCert, _serverName }.Any(general => general.Read(parsed, terminal) is not null)
+        || SkipsVerify(parsed, terminal);
 
     /// <summary>Reads a variable that is true or false, in the spellings of Go. Without it, the result is false.</summary>
     public static bool Switch(Terminal terminal, string variable) => terminal.Variable(variable) switch
@@ -129,6 +134,9 @@ internal static class ApiOptions
         Description = description,
         HelpName = helpName,
     };
+
+    private static bool SkipsVerify(ParseResult parsed, Terminal terminal) =>
+        _skipVerify.Flag(parsed) ?? Switch(terminal, _skipVerify.Variable);
 
     // As in Nomad, the variables about colour count with any value.
     private static bool IsOn(General colour, ParseResult parsed, Terminal terminal) =>

@@ -46,6 +46,9 @@ internal sealed class OperatorClient : IDisposable
     /// <summary>Sends all further requests to another port of the same host.</summary>
     public void MoveTo(int port) => Address = new UriBuilder(Address) { Port = port }.Uri.AbsoluteUri.TrimEnd('/');
 
+    /// <summary>Whether the client was given a token or a login.</summary>
+    public bool HasSecrets => _secrets.Count > 0;
+
     /// <summary>Sends a parameter with every request, unless its value is <see langword="null"/>.</summary>
     public void AddParameter(string name, string? value)
     {
@@ -77,6 +80,9 @@ internal sealed class OperatorClient : IDisposable
             _secrets.AddRange([encoded, whole.Split(':', 2)[1]]);
         }
     }
+
+    /// <summary>Stops sending credentials.</summary>
+    public void Anonymize() => _client.DefaultRequestHeaders.Clear();
 
     /// <summary>Returns the body of a response with status 200.</summary>
     public async Task<string> GetAsync(string path, CancellationToken cancellation)

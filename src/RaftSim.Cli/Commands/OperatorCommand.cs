@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftSim.Cli.Commands.Restart;
 using RaftSim.Cli.Output;
 using RaftSim.Server;
 
@@ -17,6 +18,7 @@ internal static class OperatorCommand
     {
         RaftPeerCommands.Create(terminal),
         SnapshotCommands.Create(terminal),
+        RollingRestartCommand.Create(terminal),
         new Command("autopilot", "Inspects and configures autopilot.")
         {
             Explain(terminal),

@@ -122,7 +122,7 @@ internal static class AgentBody
         json.EndObject();
     }
 
-    // Nomad has no such object. It holds what a simulation of this server needs to know.
+    // Nomad has no such object. It holds what a simulation of this server and a rolling restart need to know.
     private static void WriteSetup(NomadJson json, AgentSetup setup)
     {
         json.Name("RaftSim");
@@ -134,6 +134,7 @@ internal static class AgentBody
         json.Text("Engine", setup.Engine);
         json.Text("FailureTimeout", setup.Options.FailureTimeout.ToString());
         json.Text("HeartbeatInterval", setup.Options.HeartbeatInterval.ToString());
+        json.Text("StartTime", setup.StartTime.ToDateTimeOffset().UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
         json.EndObject();
     }
 

@@ -20,8 +20,11 @@ internal sealed class MonotonicClock
         _time = time;
         _isSystem = ReferenceEquals(time, TimeProvider.System);
         _origin = time.GetTimestamp();
-        WallClockOrigin = OriginBy(time.GetUtcNow(), default);
+        WallClockOrigin = StartTime = OriginBy(time.GetUtcNow(), default);
     }
+
+    /// <summary>The wall clock at the creation of this clock. It never changes.</summary>
+    public WallTime StartTime { get; }
 
     /// <summary>The wall clock at <see cref="MonoTime"/> 0, as of the last <see cref="FollowWallClock"/>.</summary>
     public WallTime WallClockOrigin { get; private set; }

@@ -50,8 +50,9 @@ public sealed partial class ServerHost
     private async Task<ServerReply> AddSetupAsync(Task<ServerReply> answer)
     {
         ServerReply reply = await answer.ConfigureAwait(false);
+        string engine = _options.Engine?.Name ?? "builtin";
         return reply is AgentReply agent
-            ? agent with { Setup = new(_options.Engine?.Name ?? "builtin", _options.ToServerOptions(Address, default)) }
+            ? agent with { Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime) }
             : reply;
     }
 

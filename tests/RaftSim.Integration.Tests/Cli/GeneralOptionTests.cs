@@ -79,6 +79,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
             "join" or "force-leave" => "s1",
             "remove-peer" or "transfer-leadership" => "-peer-id=s1",
             "restore" => "old.snap",
+            "rolling-restart" => "/bin/sh",
             "apply" => "board old.snap",
             "info" or "update" or "delete" => "board",
             "get" or "watch" or "purge" => "a",

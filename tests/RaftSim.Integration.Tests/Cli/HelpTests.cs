@@ -18,6 +18,8 @@ public sealed class HelpTests
     [InlineData("help", "--help")]
     [InlineData("help cluster", "cluster -h")]
     [InlineData("help operator raft remove-peer", "operator raft remove-peer -help")]
+    [InlineData("help acl policy apply", "acl policy apply --help")]
+    [InlineData("help operator rolling-restart", "operator rolling-restart -h")]
     [InlineData("version", "--version")]
     [InlineData("version", "-version")]
     [InlineData("version", "-v")]

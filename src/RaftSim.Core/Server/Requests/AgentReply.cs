@@ -41,7 +41,8 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 /// <summary>How a server was started.</summary>
 /// <param name="Engine">The name of its engine.</param>
 /// <param name="Options">Its settings.</param>
-internal sealed record AgentSetup(string Engine, ServerOptions Options);
+/// <param name="StartTime">When it started.</param>
+internal sealed record AgentSetup(string Engine, ServerOptions Options, WallTime StartTime);
 
 /// <summary>A server as another one knows it.</summary>
 /// <param name="Id">The Raft id.</param>

@@ -1,0 +1,156 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>A server of a <see cref="RestartingCluster"/>. By default it is a healthy voter.</summary>
+internal sealed class RestartingServer(string name, int port)
+{
+    public string Name => name;
+
+    public int Port => port;
+
+    public string Address => $"127.0.0.1:{port + 1}";
+
+    public int Starts { get; set; }
+
+    public bool Votes { get; set; } = true;
+
+    public bool IsHealthy { get; set; } = true;
+
+    public bool IsInRaft { get; set; } = true;
+
+    public bool Answers { get; set; } = true;
+
+    public int Applied { get; set; } = 9;
+
+    /// <summary>Whether it reports its start only to Prometheus, as version 0.1.0 does.</summary>
+    public bool IsOld { get; set; }
+}
+
+/// <summary>
+/// Answers the requests of a rolling restart. A server restarts when <see cref="Command"/> has written its name to a file. The
+/// clock jumps over every wait of at most a second, so no test takes real time.
+/// </summary>
+internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDisposable
+{
+    public const string Command = "echo $1 >> restarts";
+
+    private readonly WebApplication _app = Build();
+    private readonly Lock _gate = new();
+    private int _restarts;
+    private long _ticks;
+
+    public RestartingServer[] Servers { get; private set; } = [];
+
+    public string Leader { get; set; } = "s1";
+
+    /// <summary>The restarts and transfers so far.</summary>
+    public List<string> Steps { get; } = [];
+
+    /// <summary>The path and the token of each request, by server.</summary>
+    public ConcurrentQueue<(string Server, string Path, string Token)> Requests { get; } = new();
+
+    /// <summary>Called after a server has restarted.</summary>
+    public Action<RestartingServer> Restarted { get; set; } = static _ => { };
+
+    public bool RefusesTransfers { get; set; }
+
+    public bool HasMetrics { get; set; } = true;
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public async Task StartAsync(int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            _app.Urls.Add("http://127.0.0.1:0");
+        }
+
+        _app.Run(AnswerAsync);
+        await _app.StartAsync();
+        Servers = [.. _app.Urls.Select(static (url, i) => new RestartingServer($"s{i + 1}", new Uri(url).Port))];
+    }
+
+    public override long GetTimestamp() => Interlocked.Read(ref _ticks);
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        bool isShort = dueTime <= TimeSpan.FromSeconds(1);
+        Interlocked.Add(ref _ticks, isShort ? dueTime.Ticks : 0);
+        return base.CreateTimer(callback, state, isShort ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, period);
+    }
+
+    public ValueTask DisposeAsync() => _app.DisposeAsync();
+
+    private static WebApplication Build()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        return builder.Build();
+    }
+
+    private Task AnswerAsync(HttpContext context)
+    {
+        RestartingServer asked = Servers.Single(server => server.Port == context.Connection.LocalPort);
+        Requests.Enqueue((asked.Name, $"{context.Request.Path}", $"{context.Request.Headers["X-Nomad-Token"]}"));
+        object? body;
+        lock (_gate)
+        {
+            string file = Path.Combine(folder, "restarts");
+            foreach (string name in File.Exists(file) ? File.ReadAllLines(file)[_restarts..] : [])
+            {
+                RestartingServer restarted = Servers.Single(server => server.Name == name);
+                (_restarts, restarted.Starts) = (_restarts + 1, restarted.Starts + 1);
+                Steps.Add(name);
+                Restarted(restarted);
+            }
+
+            body = asked.Answers ? BodyOf(asked, context.Request) : null;
+        }
+
+        context.Response.StatusCode = body is null ? 500 : 200;
+        return context.Response.WriteAsync(body as string ?? (body is null ? "no" : JsonSerializer.Serialize(body)));
+    }
+
+    private object? BodyOf(RestartingServer asked, HttpRequest request) => $"{request.Path}".Split('/')[^1] switch
+    {
+        "self" => new
+        {
+            config = new
+            {
+                NodeName = asked.Name,
+                Region = "eu.west",
+                RaftSim = asked.IsOld ? new object() : new { StartTime = asked.Starts },
+            },
+            member = new { Tags = new { id = $"id-{asked.Name}", build = asked.IsOld ? "0.1.0" : "0.2.0" } },
+            stats = new { raft = new { applied_index = $"{asked.Applied}" } },
+        },
+        "metrics" => HasMetrics ? $"# HELP process_start_time_seconds\nprocess_start_time_seconds {asked.Starts}\n" : "",
+        "peers" => Servers.Select(static server => server.Address),
+        "transfer-leadership" => Transfer($"{request.Query["id"]}"["id-".Length..]),
+        _ => new
+        {
+            Servers = Servers.Where(static server => server.IsInRaft).Select(server => new
+            {
+                ID = $"id-{server.Name}",
+                Node = $"{server.Name}.eu.west",
+                server.Address,
+                Voter = server.Votes,
+                Leader = server.Name == Leader,
+                Healthy = server.IsHealthy,
+                LastIndex = 9,
+            }),
+        },
+    };
+
+    private string? Transfer(string name)
+    {
+        Steps.Add($"to:{name}");
+        Leader = RefusesTransfers ? Leader : name;
+        return RefusesTransfers ? null : "{}";
+    }
+}
