@@ -46,7 +46,7 @@ internal sealed class ClusterStatus
     /// <summary>The name of the asked server, or words for it.</summary>
     public string Asked => TextOf(Answers.Members, "ServerName") is { Length: > 0 } name ? name : "the asked server";
 
-    /// <summary>The number of voters; null if the token may not read who votes.</summary>
+    /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
         ? null
         : Peers.Count(static server => server.IsVoter);
