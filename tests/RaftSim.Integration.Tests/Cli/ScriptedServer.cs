@@ -29,8 +29,8 @@ internal sealed class ScriptedServer : IAsyncDisposable
                 reply = answer(request);
             }
 
-            await Task.Delay(reply is null ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, context.RequestAborted);
-            context.Response.StatusCode = int.Parse(reply![..3], null);
+            reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
+            context.Response.StatusCode = int.Parse(reply[..3], null);
             await context.Response.WriteAsync(reply[4..], context.RequestAborted);
         });
     }

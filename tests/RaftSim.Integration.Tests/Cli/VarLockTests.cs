@@ -99,5 +99,21 @@ public sealed class VarLockTests : IDisposable
         Assert.True(Is(server.Requests[^1], "release"));
     }
 
+    // Goal: a write between the read and the lock is not undone, and does not count as a lock of another caller.
+    [Fact]
+    public async Task Taking_the_lock_undoes_no_write()
+    {
+        const string Newer = """{"ModifyIndex":6,"Items":{"k":"new"}}""";
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            """200 {"ModifyIndex":5,"Items":{"k":"old"}}""", "409 " + Newer, "200 " + Newer,
+            "200 {}", "200 {}", "200 {}", "200 {}");
+
+        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "-early-return", "a", "exit 3");
+
+        string stale = Assert.Single(server.Requests, static request => request.Contains("\"old\"", StringComparison.Ordinal));
+        Assert.StartsWith("PUT /v1/var/a?cas=5 ", stale, StringComparison.Ordinal);
+        Assert.Matches("lock-acquire .*\"k\":\"new\"", server.Requests[4]);
+    }
+
     private static bool Is(string request, string operation) => request.Contains("?lock-" + operation, StringComparison.Ordinal);
 }

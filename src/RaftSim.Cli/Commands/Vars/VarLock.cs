@@ -46,6 +46,13 @@ internal sealed class VarLock
         _retries = Retries.Usual with { Count = (int)(run.Options.Number("max-retry", int.MaxValue) ?? int.MaxValue) };
     }
 
+    private enum Attempt
+    {
+        Held,
+        Taken,
+        Outdated,
+    }
+
     private VarClient Client => _run.Client;
 
     private TimeProvider Time => _run.Terminal.Time;
@@ -88,9 +95,16 @@ internal sealed class VarLock
             Retries retries = _retries with { Attempt = limit, Total = limit + _retries.Total };
             seen = await Client.SendAsync(HttpMethod.Get, _path + query, null, retries, interrupted);
             VarData? stored = seen.Status is 403 ? null : Client.Found(seen, Failure);
-            if (await TryAcquireAsync(_wanted with { Items = _wanted.Items ?? stored?.Items }, interrupted))
+            Attempt attempt = await TryAcquireAsync(stored, interrupted);
+            if (attempt is Attempt.Held)
             {
                 return true;
+            }
+
+            if (attempt is Attempt.Outdated)
+            {
+                seen = null;
+                continue;
             }
 
             bool returns = _run.Options.Flag("early-return");
@@ -108,23 +122,42 @@ internal sealed class VarLock
         }
     }
 
-    private async Task<bool> TryAcquireAsync(VarData variable, CancellationToken interrupted)
+    private async Task<Attempt> TryAcquireAsync(VarData? stored, CancellationToken interrupted)
     {
-        _mayHold = true;
-        ApiReply reply = await Client.SendAsync(HttpMethod.Put, _path + "?lock-acquire", variable, _retries, interrupted);
-        _mayHold = reply.Status is 200 || Client.IsInDoubt;
-        if (reply.Status is 200)
+        VarData variable = _wanted with { Items = _wanted.Items ?? stored?.Items };
+        ApiReply? reply = null;
+        if (_wanted.Items is null && stored is { Items.Count: > 0 })
         {
-            // The TTL may have begun with an earlier attempt, so only a renewal shows how long the lock lasts.
-            reply = await RenewAsync(interrupted);
+            // lock-acquire has no check-and-set, and could undo a write since the read. A write with an id also locks.
+            reply = await TakeAsync($"?cas={stored.ModifyIndex}", Proof with { Items = stored.Items }, interrupted);
+            if (reply.Status is Conflict)
+            {
+                // The index 0 means that the variable is locked or deleted.
+                bool isLocked = Client.Read<VarData>(reply, Failure, Conflict).ModifyIndex == 0
+                    && (await Client.SendAsync(HttpMethod.Get, _path, null, _retries, interrupted)).Status is not 404;
+                return isLocked ? Attempt.Taken : Attempt.Outdated;
+            }
         }
 
+        reply = reply is null or { Status: 200 } ? await TakeAsync("?lock-acquire", variable, interrupted) : reply;
+
+        // The TTL may have begun with an earlier attempt, so only a renewal shows how long the lock lasts.
+        reply = reply.Status is 200 ? await RenewAsync(interrupted) : reply;
         return reply.Status switch
         {
-            200 => Time.GetElapsedTime(_renewed) < _ttl * StopAt,
-            Conflict => false,
+            200 => Time.GetElapsedTime(_renewed) < _ttl * StopAt ? Attempt.Held : Attempt.Outdated,
+            Conflict => Attempt.Taken,
             _ => throw Client.Error(reply, Failure),
         };
+    }
+
+    private async Task<ApiReply> TakeAsync(string query, VarData variable, CancellationToken interrupted)
+    {
+        bool mayHaveHeld = _mayHold;
+        _mayHold = true;
+        ApiReply reply = await Client.SendAsync(HttpMethod.Put, _path + query, variable, _retries, interrupted);
+        _mayHold = mayHaveHeld || reply.Status is 200 || Client.IsInDoubt;
+        return reply;
     }
 
     private async Task<ApiReply> RenewAsync(CancellationToken cancellation)
