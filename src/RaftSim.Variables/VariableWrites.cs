@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
@@ -57,7 +58,8 @@ internal static class VariableWrites
     {
         // A body may be an earlier reply. Its other members have no effect, but must have the right types.
         body.Text("Path");
-        Array.ForEach(["CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"], name => body.Number(name));
+        Array.ForEach(["CreateIndex", "ModifyIndex"], name => CheckNumber<ulong>(body, name, "uint64"));
+        Array.ForEach(["CreateTime", "ModifyTime"], name => CheckNumber<long>(body, name, "int64"));
 
         IReadOnlyDictionary<string, string>? items = body.Map("Items");
         RequestFields? given = body.Fields("Lock");
@@ -80,6 +82,15 @@ internal static class VariableWrites
             _ when ttl != default || delay != default => throw Invalid(call, "variable should not contain lock definition"),
             _ => new SetVariable(call.Name, items, CasOf(call), given is null ? null : usual.Id),
         };
+    }
+
+    private static void CheckNumber<T>(RequestFields body, string name, string goType)
+        where T : INumberBase<T>
+    {
+        if (!T.TryParse(body.Number(name), NumberStyles.Integer, CultureInfo.InvariantCulture, out _))
+        {
+            throw new FormatException($"json: cannot unmarshal number into Go struct field {name} of type {goType}");
+        }
     }
 
     private static string NewLockId() => new Guid(RandomNumberGenerator.GetBytes(16)).ToString();

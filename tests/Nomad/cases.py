@@ -27,8 +27,11 @@ class Request:
     headers: dict = field(default_factory=dict)
     connection: str = "usual"
 
-    # Names for members of the reply, which later cases use.
+    # Names for members of the reply, such as "Lock.ID", which later cases use.
     keeps: dict = field(default_factory=dict)
+
+    # A write that the third server gets while this request waits.
+    meanwhile: Optional["Request"] = None
 
     def __str__(self):
         parts = [self.method, self.path, self.body, *(f"{name}: {value or 'none'}" for name, value in self.headers.items())]
@@ -39,8 +42,11 @@ class Request:
 class Command:
     line: str
 
+    # Whether the clusters of RaftSim get it from raftsim. Of a failure only the exit code is compared then.
+    is_ours: bool = False
+
     def __str__(self):
-        return f"nomad {self.line}"
+        return f"{'raftsim' if self.is_ours else 'nomad'} {self.line}"
 
 
 def settle(cluster):

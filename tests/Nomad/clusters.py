@@ -13,6 +13,8 @@ import zlib
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tracing import Trace
+
 MANAGEMENT = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a"
 UNKNOWN = "00000000-1111-2222-3333-444444444444"
 ROLES = ("leader", "follower", "other")
@@ -64,6 +66,7 @@ class Server:
 
 class Cluster:
     """Three servers. With a folder of certificates they use TLS on all ports, and access control."""
+    program = None
 
     def __init__(self, name, folder, nomad, certificates):
         self.name, self.folder, self.nomad, self.certificates = name, Path(folder), nomad, certificates
@@ -73,6 +76,7 @@ class Cluster:
         self.folder.mkdir(parents=True)
         self.contexts = {}
         self.saving = threading.Lock()
+        self.trace = Trace()
         if certificates:
             for has_certificate in (False, True):
                 self.contexts[has_certificate] = ssl.create_default_context(cafile=self.pem("nomad-agent-ca"))
@@ -125,15 +129,16 @@ class Cluster:
         finally:
             link.close()
 
-    def run(self, server, arguments):
-        """Runs Nomad's command line against a server."""
+    def run(self, server, arguments, program=None):
+        """Runs a command against a server: with raftsim.dll if that is given, and otherwise with Nomad's command line."""
         variables = {"NOMAD_ADDR": f"http{'s' if self.certificates else ''}://127.0.0.1:{server.http}"}
         if self.certificates:
             variables |= {
                 "NOMAD_TOKEN": MANAGEMENT, "NOMAD_CACERT": self.pem("nomad-agent-ca"),
                 "NOMAD_CLIENT_CERT": self.pem("global-cli-nomad"), "NOMAD_CLIENT_KEY": self.pem("global-cli-nomad-key")}
         done = subprocess.run(
-            [self.nomad, *arguments], cwd=self.folder, env=ENVIRONMENT | variables, timeout=PATIENCE_SECONDS,
+            [*(["dotnet", program] if program else [self.nomad]), *arguments],
+            cwd=self.folder, env=ENVIRONMENT | variables, timeout=PATIENCE_SECONDS,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         return Answer(f"exit {done.returncode}", done.stdout)
 

@@ -107,7 +107,7 @@ def tree_differences(nomad, ours, path):
         found = [(f"{path}.{key}", NOTHING) for key in nomad if key not in ours]
         found += [(NOTHING, f"{path}.{key}") for key in ours if key not in nomad]
         orders = [key for key in nomad if key in ours], [key for key in ours if key in nomad]
-        if orders[0] != orders[1] and not path.endswith(".Tags") and ".stats" not in path:
+        if orders[0] != orders[1] and not path.endswith((".Tags", ".Items")) and ".stats" not in path:
             found.append(tuple(f"{path} in the order {', '.join(order)}" for order in orders))
         return found + [one for key in orders[0] for one in tree_differences(nomad[key], ours[key], f"{path}.{key}")]
     if isinstance(nomad, list) and isinstance(ours, list):

@@ -2,21 +2,26 @@
 import json
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
 import threading
+import time
 import traceback
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from functools import reduce
 from itertools import chain
 from pathlib import Path
 
 import cases
+import variables
 from clusters import ENVIRONMENT, MANAGEMENT, POLL_SECONDS, NomadCluster, RaftSimCluster
 from compare import differences
 from deliberate import PAGE, Table
+from tracing import rewrite_output
 
 ENGINES = ("builtin", "dotnext")
 
@@ -52,7 +57,7 @@ class Trial:
     """One cluster of Nomad and one of each engine, which all get the same cases."""
 
     def __init__(self, folder, nomad, program, certificates, verdict):
-        self.verdict = verdict
+        self.verdict, self.program = verdict, program
         self.clusters = [NomadCluster("Nomad", folder / "nomad", nomad, certificates)]
         self.clusters += [RaftSimCluster(engine, folder / engine, nomad, certificates, program) for engine in ENGINES]
 
@@ -95,6 +100,16 @@ class Trial:
         self.each(lambda cluster: cluster.lose_leader())
         self.at_once("follower", sequence, " without a leader", threads=64)
 
+    def beside_nomad(self, lines):
+        """Both command lines ask the same cluster, and must print the same bytes. Each cluster gets a part of the lines."""
+        def compare(cluster):
+            for line in lines[self.clusters.index(cluster)::len(self.clusters)]:
+                answers = [cluster.run(cluster.roles["follower"], line.split(), program) for program in (None, self.program)]
+                texts = tuple(f"{answer.status} {answer.body!r}" for answer in answers)
+                self.verdict.add(f"raftsim {line}", f"{cluster.name}, follower", [texts] if texts[0] != texts[1] else [])
+
+        self.each(compare)
+
     def exchange_archives(self):
         """Each product refuses the archives of the other, and stays as it was."""
         def restore(cluster, source, refusal):
@@ -130,32 +145,77 @@ def ask(cluster, role, case):
     def fill(text):
         return text and re.sub(r"<([a-z-]+)>", lambda match: names[match[1]], text)
 
-    if isinstance(case, cases.Command):
-        if " save " in case.line:
-            (cluster.folder / "saved.snap").unlink(missing_ok=True)
-        answer = cluster.run(cluster.roles[role], fill(case.line).split())
-    else:
-        headers = {name: fill(value) for name, value in case.headers.items()}
-        body = case.body and fill(case.body).encode()
+    def send(request, server):
+        headers = {name: fill(value) for name, value in request.headers.items()}
+        body = request.body and fill(request.body).encode()
 
         # RaftSim saves only a few archives at the same time.
-        with cluster.saving if case.path.startswith(cases.SNAPSHOT) else nullcontext():
-            answer = cluster.send(cluster.roles[role], case.method, fill(case.path), body, headers, case.connection)
+        with cluster.saving if request.path.startswith(cases.SNAPSHOT) else nullcontext():
+            return cluster.send(server, request.method, fill(request.path), body, headers, request.connection)
+
+    if isinstance(case, cases.Command):
+        answer = run_command(cluster, role, case, fill(case.line))
+    else:
+        # The answer is the same if the write comes before the request, so the delay only makes the wait likely.
+        writer = threading.Timer(0.1, send, (case.meanwhile, cluster.roles["other"]))
+        if case.meanwhile:
+            writer.start()
+        start = time.monotonic()
+        answer = send(case, cluster.roles[role])
+        seconds = time.monotonic() - start
+        if case.meanwhile:
+            writer.join()
         if answer.status == "200":
-            cluster.values |= {name: str(answer.json()[member]) for name, member in case.keeps.items()}
+            cluster.values |= {
+                name: str(reduce(dict.get, member.split("."), answer.json())) for name, member in case.keeps.items()}
+        if case.path.startswith("/v1/var"):
+            cluster.trace.rewrite(answer)
+            if wait := re.search(r"wait=(\d+)(m?)s", case.path):
+                answer.headers["Waited"] = str(seconds >= 0.9 * int(wait[1]) / (1000 if wait[2] else 1))
 
     # An index is a small number, which also appears by chance.
     return answer, {name: value for name, value in cluster.names().items() if name != "cas"}
 
 
+def run_command(cluster, role, case, line):
+    if " save " in line:
+        (cluster.folder / "saved.snap").unlink(missing_ok=True)
+    answer = cluster.run(cluster.roles[role], shlex.split(line), cluster.program if case.is_ours else None)
+    if line.startswith("var "):
+        rewrite_output(answer)
+    if case.is_ours and answer.status != "exit 0":
+        answer.body = b""
+    return answer
+
+
+def compare_variables(trial):
+    trial.in_turn("follower", variables.beginning())
+    for role in ("leader", "follower"):
+        trial.in_turn(role, variables.requests(f"by-{role}"))
+    trial.in_turn("leader", variables.commands("by-nomad"))
+    trial.in_turn("follower", chain(variables.commands("by-raftsim", is_ours=True), variables.shown_values()))
+    trial.beside_nomad(variables.EQUAL_COMMANDS)
+
+
+def compare_rights_to_variables(trial):
+    trial.in_turn("follower", variables.tokens())
+    trial.in_turn("follower", variables.rights([None, "<unknown>", *(f"<var-{name}>" for name in variables.RULES)]))
+    trial.in_turn("leader", variables.rights([None, "<var-closest-wins>", "<var-write>"]))
+    for role in ("leader", "follower"):
+        trial.in_turn(role, variables.rights_to_locks(f"by-{role}"))
+    trial.in_turn("follower", chain(variables.commands("by-nomad"), variables.expired_locks()))
+
+
 def open_clusters(trial):
     trial.each(lambda cluster: cluster.settle())
+    compare_variables(trial)
     for role, transfer in (("leader", cases.transfer), ("follower", cases.transfer_by_command)):
         trial.at_once(role, chain(cases.joins(), cases.reads(), cases.wrong_methods_and_paths(), cases.access_turned_off()))
         trial.in_turn(role, chain(cases.settings(), cases.membership(), cases.commands(), transfer()))
         trial.in_turn(role, cases.bad_health())
     trial.exchange_archives()
-    trial.without_a_leader(cases.without_a_leader())
+    trial.in_turn("follower", variables.survivors())
+    trial.without_a_leader(chain(cases.without_a_leader(), variables.without_a_leader()))
 
 
 def secured_clusters(trial):
@@ -172,10 +232,11 @@ def secured_clusters(trial):
         cluster.settle()
 
     trial.each(prepare)
-    trial.in_turn("follower", cases.first_tokens())
+    trial.in_turn("follower", chain(cases.first_tokens(), variables.beginning(), variables.expiring_locks()))
     for role in ("leader", "follower"):
         trial.at_once(role, cases.rights())
         trial.in_turn(role, chain(cases.tokens_and_policies(), cases.access_commands()))
+    compare_rights_to_variables(trial)
     trial.in_turn("follower", cases.lifetimes())
     trial.each(lambda cluster: cluster.kill([cluster.roles["other"]]))
     trial.in_turn("follower", [cases.Command("operator raft remove-peer -peer-id <other-id>")])

@@ -76,6 +76,7 @@ public sealed class VariableApiTests
             ($"PUT var/{new string('b', 129)}", Blue, 400, "invalid path"),
             ("PUT var/nomad", Blue, 400, "reserved top-level directory"),
             ("PUT var/nomad/job-templates/a/b", Blue, 400, "reserved directory path"),
+            ("PUT var/a", """{"Items":{"a":"b"},"ModifyIndex":-1}""", 400, "ModifyIndex of type uint64"),
             ("PUT var/a?cas=-1", Blue, 400, "can not parse cas"),
             ("PUT var/a?cas=0", Blue, 409, "\"Items\":{\"Sky\""),
             ("DELETE var/b?cas=1", null, 409, "\"ModifyIndex\":0"),
