@@ -22,7 +22,8 @@ public sealed partial class FirstScreenTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the first command starts a cluster, and the second runs the tests. The others work after a server was killed.
+    // Goal: the first command starts a cluster, and the second runs the tests. A value outlives the leader, and the
+    // other commands work without that server.
     [Fact]
     public async Task The_commands_work_in_their_order()
     {
@@ -34,13 +35,18 @@ public sealed partial class FirstScreenTests : IDisposable
         string text = await screen.WaitForAsync(static text => Healthy().Count(text) == 3);
         string[] addresses = [.. Healthy().Matches(text).Select(static found => found.Groups["address"].Value)];
 
+        string[] asking = [.. _commands.Where(static command => !command.StartsWith("dotnet ", StringComparison.Ordinal))];
+        Assert.StartsWith("raftsim var put ", asking[0], StringComparison.Ordinal);
+        Assert.StartsWith("raftsim var get ", asking[1], StringComparison.Ordinal);
+        await RunAsync(asking[0], addresses);
+
+        screen.Press("l");
+        await screen.WaitForAsync(static text => text.Contains("s1  leader", StringComparison.Ordinal));
         screen.Press("k");
         await screen.WaitForAsync(
             static text => text.Contains("s1  stopped", StringComparison.Ordinal) && Leader().IsMatch(text));
 
-        string[] asking = [.. _commands.Where(static command => !command.StartsWith("dotnet ", StringComparison.Ordinal))];
-        Assert.Contains(asking, static command => command.StartsWith("raftsim server members", StringComparison.Ordinal));
-        foreach (string command in asking)
+        foreach (string command in asking[1..])
         {
             await RunAsync(command, addresses);
         }
