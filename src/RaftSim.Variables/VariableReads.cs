@@ -77,7 +77,7 @@ internal static class VariableReads
         }
     }
 
-    private static JsonNode ShownTo(ApiCaller caller, Variable variable) =>
+    private static JsonObject ShownTo(ApiCaller caller, Variable variable) =>
         JsonOf(caller.IsManagement ? variable : variable with { Lock = null });
 
     private static async Task<FoundVariables> QueryAsync(ApiCall call, VariableQuery query) => VariableJson.Serializer

@@ -38,11 +38,16 @@ internal static class VariableRules
     public static string Quoted(string text) =>
         $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    private static string? ProblemOf(IReadOnlyDictionary<string, string> items) =>
-        items.Values.Any(static value => value is null) ? "the value of an item must not be null"
-        : items.Sum(static item => Encoding.UTF8.GetByteCount(item.Key) + Encoding.UTF8.GetByteCount(item.Value)) > ItemBytesMax
-            ? "variables are limited to 64KiB in total size"
-            : null;
+    private static string? ProblemOf(IReadOnlyDictionary<string, string> items)
+    {
+        if (items.Values.Any(static value => value is null))
+        {
+            return "the value of an item must not be null";
+        }
+
+        int bytes = items.Sum(static item => Encoding.UTF8.GetByteCount(item.Key) + Encoding.UTF8.GetByteCount(item.Value));
+        return bytes > ItemBytesMax ? "variables are limited to 64KiB in total size" : null;
+    }
 
     private static string? ProblemOf(LockTerms? terms) => terms switch
     {

@@ -10,8 +10,14 @@ namespace RaftSim.Http;
 internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
 {
     /// <summary>Adds a path. It names no rights, because only its handler knows them.</summary>
-    public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler) => group.Serve(
-        path, context => calls.ServeAsync(context, request => AnswerAsync(request, path, handler)), AccessRights.None);
+    public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler)
+    {
+        group.Serve(path, ServeAsync, AccessRights.None);
+
+        Task ServeAsync(HttpContext context) => calls.ServeAsync(context, RespondAsync);
+
+        Task<Answer> RespondAsync(ApiRequest request) => AnswerAsync(request, path, handler);
+    }
 
     private async Task<Answer> AnswerAsync(ApiRequest request, string path, Func<ApiCall, Task<IResult>> handler)
     {

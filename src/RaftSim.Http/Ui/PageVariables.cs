@@ -20,7 +20,12 @@ internal sealed class PageVariables(ApiCalls calls)
     {
         string own = PatternOf(context.GetEndpoint());
         string group = own[..Math.Max(0, own.LastIndexOf("/ui/", StringComparison.Ordinal))];
-        return IsBelow(LabPrefix) ? "lab/v1/" : IsBelow("") ? "../v1/" : "";
+        if (IsBelow(LabPrefix))
+        {
+            return "lab/v1/";
+        }
+
+        return IsBelow("") ? "../v1/" : "";
 
         bool IsBelow(string prefix) => context.RequestServices.GetService<EndpointDataSource>()?.Endpoints.Any(endpoint =>
             endpoint.DisplayName is "/v1/vars"

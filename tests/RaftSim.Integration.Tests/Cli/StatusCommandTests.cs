@@ -20,7 +20,7 @@ public sealed class StatusCommandTests
     public async Task The_verdict_follows_a_cluster(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            engine: engine, configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
+            configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 }, engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");

@@ -18,7 +18,7 @@ internal sealed record ClusterLook(IReadOnlyList<ClusterPeer> Peers)
     [
         .. configuration.GetProperty("Servers").EnumerateArray().Select(static peer => new ClusterPeer(
             $"{peer.GetProperty("Node")}", $"{peer.GetProperty("ID")}", $"{peer.GetProperty("Address")}",
-            peer.GetProperty("Voter").GetBoolean(), peer.GetProperty("Leader").GetBoolean())),
+            peer.GetProperty("Voter").GetBoolean(), peer.GetProperty(nameof(Leader)).GetBoolean())),
     ];
 
     /// <summary>Reads the body of <c>/v1/operator/autopilot/health</c>: the last index of each healthy server, by id.</summary>

@@ -22,7 +22,7 @@ internal sealed record ServerSelf(
         JsonElement applied = self.GetProperty("stats").GetProperty("raft").GetProperty("applied_index");
         return new(
             $"{config.GetProperty("NodeName")}",
-            $"{config.GetProperty("Region")}",
+            $"{config.GetProperty(nameof(Region))}",
             $"{tags.GetProperty("id")}",
             $"{tags.GetProperty("build")}",
             ulong.Parse($"{applied}", CultureInfo.InvariantCulture),

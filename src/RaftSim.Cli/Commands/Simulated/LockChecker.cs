@@ -97,8 +97,9 @@ internal sealed class LockChecker
         Duration age = later.AnsweredAt - held.AskedAt;
         if (age < (terms.Ttl * 2) + terms.Delay)
         {
+            string withinTtl = later.Grant is null ? LockedWrites : OneHolder;
             throw new ViolationException(
-                age >= terms.Ttl ? LockDelay : later.Grant is null ? LockedWrites : OneHolder,
+                age >= terms.Ttl ? LockDelay : withinTtl,
                 $"{held.Path} was {held} with a TTL of {terms.Ttl} and a delay of {terms.Delay}, and not released; but it was "
                     + $"{later}");
         }

@@ -23,6 +23,7 @@ internal static class VariableWorld
     };
 
     /// <summary>Returns one of some values.</summary>
+    /// <typeparam name="T">The type of the values.</typeparam>
     public static T Pick<T>(this Prng random, IReadOnlyList<T> values) => values[(int)random.Below((ulong)values.Count)];
 
     // These callers know no lock, and remember nothing. Now and then one sends a path that is not allowed.

@@ -71,7 +71,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
         Lines(sentences.OfType<string>(), _width - Indent, height)
             .Select((line, i) => (i == 0 ? title : "").PadRight(Indent) + line);
 
-    private IEnumerable<string> Lines(IEnumerable<string> sentences, int width, int height)
+    private string[] Lines(IEnumerable<string> sentences, int width, int height)
     {
         string[] lines = [.. sentences.SelectMany(one => Output.Paragraph.Wrap(Words(PlainText.Cell(one), width), width))];
         return isWhole || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];

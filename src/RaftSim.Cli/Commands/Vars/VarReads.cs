@@ -99,7 +99,7 @@ internal sealed class VarReads(VarRun run)
             }
 
             VarData? now = isAway ? shown : run.Client.Found(reply, Failure);
-            if (Equals(GistOf(now), GistOf(shown)))
+            if (GistOf(now) == GistOf(shown))
             {
                 await run.Client.PauseAsync(interrupted);
             }
@@ -129,9 +129,9 @@ internal sealed class VarReads(VarRun run)
         : node?.DeepClone();
 
     // What must differ for a variable to be printed again.
-    private object? GistOf(VarData? variable) => run.Options.Text("item") is { } key
-        ? variable?.Items?.GetValueOrDefault(key)
-        : (variable?.ModifyIndex, variable?.ModifyTime);
+    private (string? Item, string? Change) GistOf(VarData? variable) => run.Options.Text("item") is { } key
+        ? (variable?.Items?.GetValueOrDefault(key), null)
+        : (null, (variable?.ModifyIndex, variable?.ModifyTime).ToString());
 
     private void Show(VarData? variable, string format, bool isFirst)
     {

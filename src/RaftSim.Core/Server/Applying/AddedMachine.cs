@@ -25,9 +25,12 @@ internal sealed class AddedMachine
     public AddedMachine(IStateMachine machine)
     {
         _machine = machine;
-        string? problem = machine is IDiskStateMachine ? "must keep its state in memory"
-            : machine.CodeVersion < 1 ? $"must have a {nameof(machine.CodeVersion)} of at least 1"
-            : null;
+        string? problem = machine switch
+        {
+            IDiskStateMachine => "must keep its state in memory",
+            { CodeVersion: < 1 } => $"must have a {nameof(machine.CodeVersion)} of at least 1",
+            _ => null,
+        };
         using ISnapshotSource? source = problem is null ? machine.Capture() : null;
         _initial = source is not null
             ? ReadAll(source)
