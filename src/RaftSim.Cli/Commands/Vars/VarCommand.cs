@@ -58,7 +58,9 @@ internal static class VarCommand
         Flag("force", "Replaces the variable whatever its index is."),
         CheckIndex(),
         Choice("in", "The format of a specification without a known extension. The default is json.", "hcl", "json"),
-        Choice("out", "How to print the result. By default, a pipe gets json, and a terminal nothing.", "table", "json", "hcl", "none"),
+        Choice(
+            "out", "How to print the result. By default, a pipe gets json, and a terminal nothing.",
+            "table", "json", "hcl", "none"),
         Verbose(),
         Refused("template"),
     };
