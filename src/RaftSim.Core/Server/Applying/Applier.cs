@@ -290,7 +290,8 @@ internal sealed class Applier
     // The folder may be that of another program.
     private void ReportIfIgnored(in AppliedEntry entry)
     {
-        if (entry.IsForAnyVersion && _self.Machine is { IsAddedLater: true } added && SessionMachine.IsForMachine(entry, default))
+        if (!entry.RequiresVersion && _self.Machine is { IsAddedLater: true } added
+            && SessionMachine.IsForMachine(entry, default))
         {
             _events.RefuseOnce(EventAction.None, ReasonCode.CommandRefused,
                 $"the log has commands that are not for {added.SnapshotName}: they are ignored, as by a server without a state "

@@ -36,8 +36,8 @@ public readonly record struct AppliedEntry(
     /// <summary>Whether the entry only passes the time.</summary>
     internal bool IsTick { get; init; }
 
-    /// <summary>Whether its command has required no <see cref="IStateMachine.CodeVersion"/>.</summary>
-    internal bool IsForAnyVersion { get; init; }
+    /// <summary>Whether its command has required a <see cref="IStateMachine.CodeVersion"/>.</summary>
+    internal bool RequiresVersion { get; init; }
 
     /// <summary>The calls of the state machine that the cluster leaves out; <see langword="null"/> for none.</summary>
     internal Skip[]? Skips { get; init; }

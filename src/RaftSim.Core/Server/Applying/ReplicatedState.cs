@@ -192,7 +192,7 @@ public sealed class ReplicatedState
         {
             ClusterTime = Cluster.Clock.ToTimeSpan(),
             IndexShift = Cluster.IndexShift,
-            IsForAnyVersion = command.RequiredVersion == 0,
+            RequiresVersion = command.RequiredVersion != 0,
         };
 
     private static CommandEffect EffectOf(bool isWritten) =>

@@ -91,7 +91,7 @@ public sealed class SessionMachine(IStateMachine machine)
         WakingAt = null;
         _result.ResetWrittenCount();
         ApplyOutcome outcome = Skip.OmitsCommand(entry) ? ApplyOutcome.Skipped : ApplyOutcome.Applied;
-        if (outcome == ApplyOutcome.Applied && (_added is null || !entry.IsForAnyVersion))
+        if (outcome == ApplyOutcome.Applied && (_added is null || entry.RequiresVersion))
         {
             _added?.IsUsed = true;
             Inner.Apply(shown, _result);
