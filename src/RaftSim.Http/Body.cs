@@ -17,7 +17,7 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
-    /// <summary>Finds the first JSON value. Returns the reply if there is none, or <see langword="null"/> if there is.</summary>
+    /// <summary>Finds the first JSON value. Returns the error reply, or <see langword="null"/> on success.</summary>
     /// <param name="json">The value.</param>
     /// <param name="errorPrefix">What comes before the text of a syntax error.</param>
     public Answer? FindJson(out ReadOnlySpan<byte> json, string errorPrefix = "")

@@ -71,7 +71,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
         string text => throw new UsageException($"-{name} \"{text}\": must be a whole number from 0 to {most}"),
     };
 
-    /// <summary>Returns a duration, from the option or else from a text that stands in for it.</summary>
+    /// <summary>Returns a duration, from the option or else from a fallback text.</summary>
     public Duration? Span(string name, string? otherwise = null) => (Text(name) ?? otherwise) switch
     {
         null or "" => null,

@@ -17,7 +17,7 @@ internal sealed class AddedMachine
 {
     private readonly IStateMachine _machine;
 
-    // The state that an empty snapshot stands for.
+    // The state that is loaded for an empty snapshot.
     private readonly ReadOnlyMemory<byte> _initial;
 
     /// <summary>Throws <see cref="ArgumentException"/> if the state machine cannot be added.</summary>
