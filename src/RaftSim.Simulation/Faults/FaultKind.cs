@@ -206,4 +206,10 @@ public enum FaultKind : byte
 
     /// <summary>An operator saves the replicated state and restores it later.</summary>
     Restore,
+
+    /// <summary>Servers run an older release until they are upgraded, while callers ask for newer features.</summary>
+    OldRelease,
+
+    /// <summary>An operator recovers from the loss of a majority, on copies of the data folders.</summary>
+    Recovery,
 }

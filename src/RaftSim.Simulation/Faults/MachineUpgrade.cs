@@ -23,9 +23,13 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         // A state machine in memory cannot continue from a state on disk.
         bool movesToDisk = world.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
         bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500) && !movesToDisk;
-        for (int i = 0; i < world.ServerCount; i++)
+        foreach (int server in Enumerable.Range(0, world.ServerCount))
         {
-            int server = i;
+            if (server == world.Options.OldRelease?.Straggler)
+            {
+                continue;
+            }
+
             Duration at = _draw.At(server).Between(Draw.OnlyValue, duration / 10, duration / 2);
             injector.Later(at, () => Install(server, isNew: true));
             if (goesBack && server == _draw.Below(MachineUpgradeKey.Server, world.ServerCount))

@@ -23,4 +23,5 @@ internal enum Concern : byte
     Nomad = 16,
     MachineUpgrade = 50,
     StateFolder = 51,
+    OldRelease = 70,
 }

@@ -81,6 +81,9 @@ public sealed record SimOptions
     /// <summary>Additional checkers, besides the built-in ones.</summary>
     public IReadOnlyList<IChecker> Checkers { get; init; } = [];
 
+    /// <summary>The release of the servers that do not run <see cref="UpgradedStateMachine"/> yet. Default: today's.</summary>
+    internal OldRelease? OldRelease { get; init; }
+
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
 

@@ -122,7 +122,8 @@ public sealed partial class SimWorld
 
     private void Deliver(SimServer server, in SimEvent next)
     {
-        if (Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp)
+        if (Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp
+            && ReleaseOf(server)?.TryReduce(ref envelope) != false)
         {
             Note(next, ((ulong)from << 32) | (uint)next.Slot);
             TellMessage(server, from, envelope);

@@ -187,6 +187,7 @@ public sealed partial class SimWorld
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
         _reconnections = new Reconnections(this), .. StartJobs(),
+        .. Options.OldRelease is { } old ? [new OldReleases(this, old.Level)] : Array.Empty<IChecker>(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];
 

@@ -29,7 +29,11 @@ public sealed partial class SimWorld
         {
             Noted = fault => NoteDisk(At(number), fault),
         };
-        return new SimServer(number, options, disk) { WallSkew = SkewOf(number) };
+        return new SimServer(number, options, disk)
+        {
+            WallSkew = SkewOf(number),
+            Code = { IsNewInstalled = Options.OldRelease?.Upgraded.Contains(number) == true },
+        };
     }
 
     private void Start(SimServer server)
@@ -72,7 +76,7 @@ public sealed partial class SimWorld
         server.WallClockOrigin = options.WallClockOrigin;
         Guard(server, () => server.Node = new ServerNode(
             options,
-            Network.Transport(server.Number),
+            ReleaseOf(server)?.Filter(Network.Transport(server.Number)) ?? Network.Transport(server.Number),
             server.Disk,
             server.Apply,
             new Listener(this, server),

@@ -119,7 +119,7 @@ public sealed partial class SimWorld
         return string.Join(
             ", ",
             string.Create(culture, $"election timeout {options.ElectionTimeout}"),
-            DescribeShape(),
+            DescribeShape() + (Options.OldRelease is { } old ? $", an old release of level {old.Level}" : ""),
             options.Id.IsNone ? "random server ids" : "fixed server ids",
             Options.EncodesMessages ? "messages encoded as bytes" : "messages passed as objects",
             string.Create(culture,

@@ -88,6 +88,7 @@ public sealed partial class SimWorld
                 Wakes.Require(this);
                 Jobs?.RequireRun();
                 _workload!.Finish();
+                _checkers.OfType<OldReleases>().FirstOrDefault()?.RequireFeatures();
             }
 
             RequireLogs();
@@ -153,6 +154,7 @@ public sealed partial class SimWorld
         Network.Rule = null;
         Heal();
         FinishUpgrade();
+        FinishRelease();
         if (_injector is not null)
         {
             FinishHandover();

@@ -97,7 +97,8 @@ public sealed partial class SimWorld
         options = Has(SwarmTraits.Jitter) ? options : Even(options);
         options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
         SimOptions adjusted = adjust(options);
-        SimWorld world = new(seed, shape.Servers, adjusted)
+        bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.Suits(options, adjusted, plan);
+        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(adjusted, seed, shape.Servers) : adjusted)
         {
             _isSwarm = true,
             _isAdjusted = !ReferenceEquals(adjusted, options),

@@ -32,6 +32,19 @@ public sealed partial class SimWorld
         Restart(server);
     }
 
+    // Returns null for a server that runs today's release.
+    private OldRelease? ReleaseOf(SimServer server) => Options.OldRelease is { } old && !server.Code.RunsNew ? old : null;
+
+    // Upgrades the servers that still run an old release, because the cluster may no longer admit them.
+    private void FinishRelease()
+    {
+        foreach (SimServer server in _servers.Where(server => ReleaseOf(server) is not null))
+        {
+            server.Code.IsNewInstalled = true;
+            Kill(server.Number);
+        }
+    }
+
     private IStateMachine StartMachine(SimServer server)
     {
         server.Code.Start();

@@ -19,6 +19,17 @@ public sealed class TallyMachine : IStateMachine
     /// <summary>A hash over all applied commands.</summary>
     public ulong Hash { get; private set; }
 
+    /// <summary>The beginning of the commands that require version 1.</summary>
+    internal static ReadOnlySpan<byte> UpgradedPrefix => "version 1:"u8;
+
+    /// <summary>Whether this is version 1. It applies every command as version 0 does.</summary>
+    internal bool IsUpgraded { get; init; }
+
+    int IStateMachine.CodeVersion => IsUpgraded ? 1 : 0;
+
+    int IStateMachine.RequiredVersion(ReadOnlyMemory<byte> command) =>
+        IsUpgraded && command.Span.StartsWith(UpgradedPrefix) ? 1 : 0;
+
     /// <inheritdoc/>
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {

@@ -1,0 +1,95 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// The release that some servers of a world run until they are upgraded. Such a server runs today's code behind a filter, which
+/// takes out of its messages what the release does not know. It sees no server as newer than itself, so it uses nothing newer.
+/// </summary>
+/// <param name="Level">The <see cref="Announcement.CommandLevel"/> of the release, below <see cref="NewestLevel"/>.</param>
+internal sealed record OldRelease(int Level)
+{
+    /// <summary>The level of today's release.</summary>
+    public const int NewestLevel = 3;
+
+    /// <summary>The servers that run the newest release from the start.</summary>
+    public IReadOnlyList<int> Upgraded { get; init; } = [];
+
+    /// <summary>The server that is upgraded only when the faults end; <see langword="null"/> for none.</summary>
+    public int? Straggler { get; init; }
+
+    /// <summary>Returns the lowest level of a release that understands all of a request.</summary>
+    public static int LevelOf(ServerRequest request) => request switch
+    {
+        ReadIndexRequest or ProposeRequest { RequiredVersion: > 0 } => NewestLevel,
+        RestoreSnapshotRequest { Step.Bytes: > Limits.RestoreBytesMax } => NewestLevel,
+        RestoreSnapshotRequest or SaveSnapshotRequest or GetRecordsRequest or WriteRecordsRequest => 1,
+        _ => 0,
+    };
+
+    /// <summary>
+    /// Returns whether a world can have an old release. Not with a user's state machine or callers, which may need what it lacks.
+    /// It had no states on disk either, so only a fault that is requested by name replaces those.
+    /// </summary>
+    public static bool Suits(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
+        adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
+        && adjusted.StateMachine == drawn.StateMachine && (!plan.IsSwarm || drawn.StateMachine() is TallyMachine);
+
+    /// <summary>Draws an old release for a world. The newest one comes with the next version of the state machine.</summary>
+    public static SimOptions AddTo(SimOptions options, ulong seed, int servers)
+    {
+        Draw draw = Draw.Of(seed, Concern.OldRelease);
+        int last = servers - 1;
+        int share = 500 * draw.Below(OldReleaseKey.UpgradedShare, 3);
+        return options with
+        {
+            StateMachine = static () => new TallyMachine(),
+            UpgradedStateMachine = static () => new TallyMachine { IsUpgraded = true },
+            OldRelease = new(draw.Below(OldReleaseKey.Level, 5) / 2)
+            {
+                // Newcomers have the last numbers.
+                Upgraded = [.. Enumerable.Range(0, last).Where(server => draw.At(server).PerMille(Draw.OnlyValue, share))],
+                Straggler = draw.PerMille(OldReleaseKey.HasStraggler, 500) ? last : null,
+            },
+        };
+    }
+
+    /// <summary>Returns the transport of a server that runs this release.</summary>
+    public ITransport Filter(ITransport transport) => new Filtered(this, transport);
+
+    /// <summary>Takes out of a message what this release does not know. Returns false if that is all of it.</summary>
+    public bool TryReduce(ref Envelope envelope)
+    {
+        ServerMessage? known = envelope.Message.Body switch
+        {
+            Announcement announcement => ServerMessage.Of(announcement with { CommandLevel = Level }),
+            StatsRequest request => ServerMessage.Of(new StatsRequest(request.Round)),
+            StatsReply reply => ServerMessage.Of(new StatsReply(reply.Round, reply.Stats) { IsDiskFull = reply.IsDiskFull }),
+            ForwardedRequest { Request: QueryRequest query } forwarded =>
+                ServerMessage.Of(forwarded with { Request = query with { TakesReadIndex = false } }),
+            ForwardedRequest forwarded when LevelOf(forwarded.Request) > Level => null,
+            _ => envelope.Message,
+        };
+        envelope = envelope with { Message = known ?? envelope.Message };
+        return known is not null;
+    }
+
+    private sealed class Filtered(OldRelease release, ITransport transport) : ITransport
+    {
+        public bool TrySend(in Envelope envelope)
+        {
+            Envelope reduced = envelope;
+            return !release.TryReduce(ref reduced) || transport.TrySend(reduced);
+        }
+
+        public bool Reroute(ServerAddress address) => transport.Reroute(address);
+    }
+
+    // The keys of a world's old release.
+    private static class OldReleaseKey
+    {
+        public const ushort Level = 1;
+        public const ushort UpgradedShare = 2;
+        public const ushort HasStraggler = 3;
+    }
+}

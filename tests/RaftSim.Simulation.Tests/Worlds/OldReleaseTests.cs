@@ -1,0 +1,92 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Faults;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>Tests clusters with servers of an old release, and their checker.</summary>
+public sealed class OldReleaseTests
+{
+    private static readonly SimOptions TwoVersions =
+        new() { UpgradedStateMachine = () => new TallyMachine { IsUpgraded = true } };
+
+    // Goal: what the old release lacks is refused with the name of its server, up to the exact size of a restore. Everything else
+    // works, and after the upgrade all of it does.
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, true)]
+    public void A_feature_is_refused_by_name_until_the_last_server_is_upgraded(int level, bool restores)
+    {
+        SimWorld world = Mixed(level);
+        Assert.IsType<CommandReply>(Answer(world, new ProposeRequest("plain"u8.ToArray())));
+        Assert.Equal(Duration.Zero, world.Node(0).State.Clock);
+        Assert.Contains("s2 has version 0", Refusal(ReleaseFaults.NewCommand(1)), StringComparison.Ordinal);
+        Assert.StartsWith("s2 runs", Refusal(ReleaseFaults.BeginRestore(Limits.RestoreBytesMax + 1)), StringComparison.Ordinal);
+        Assert.Equal(restores, Answer(world, ReleaseFaults.BeginRestore(Limits.RestoreBytesMax)) is CommandReply);
+
+        world.UpgradeStateMachine(2);
+        world.AwaitLeader();
+        world.Checkers.OfType<OldReleases>().Single().RequireFeatures();
+
+        string Refusal(ServerRequest request) => Assert.IsType<ErrorReply>(Answer(world, request)).Text;
+    }
+
+    // Goal: features that never begin to work are reported.
+    [Fact]
+    public void A_feature_that_stays_refused_is_reported()
+    {
+        SimWorld world = Mixed(level: 1);
+        Expect(world, "fails", world.Checkers.OfType<OldReleases>().Single().RequireFeatures);
+    }
+
+    // Goal: if servers overlook that others are old, the first entry or request that those do not know is reported.
+    [Theory]
+    [InlineData(false, "does not know the entry")]
+    [InlineData(true, "sends a ReadIndexRequest")]
+    public void A_feature_that_is_used_too_early_is_reported(bool reads, string expected)
+    {
+        SimWorld world = new(seed: 1, servers: 3, TwoVersions with { CheckersOf = world => [new OldReleases(world, level: 1)] });
+        int follower = (world.AwaitLeader() + 1) % 3;
+        world.RunFor(Duration.Seconds(3));
+        Expect(world, expected, () =>
+        {
+            world.Request(follower, reads ? new QueryRequest(default) : new ProposeRequest("starts the time"u8.ToArray()));
+            world.RunFor(Duration.Seconds(1));
+        });
+    }
+
+    // Goal: a refusal is reported if it names an upgraded server, or if the old release knows the request.
+    [Theory]
+    [InlineData("s1", Limits.RestoreBytesMax + 1, "names no server of the old release")]
+    [InlineData("s2", Limits.RestoreBytesMax, "the old release knows that request")]
+    public void A_wrong_refusal_is_reported(string named, long bytes, string expected)
+    {
+        OldReleases checker = Mixed(level: 1).Checkers.OfType<OldReleases>().Single();
+        ErrorReply refusal = new(ServerErrorKind.Refused, $"{named} cannot do this: upgrade it first");
+        ViolationException violation =
+            Assert.Throws<ViolationException>(() => checker.Replied(new(0, ReleaseFaults.BeginRestore(bytes), refusal)));
+        Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
+    }
+
+    private static SimWorld Mixed(int level)
+    {
+        SimWorld world = new(seed: 1, servers: 3, TwoVersions with { OldRelease = new(level) { Upgraded = [0, 1] } });
+        world.AwaitLeader();
+        world.RunFor(Duration.Seconds(3));
+        return world;
+    }
+
+    private static ServerReply Answer(SimWorld world, ServerRequest request)
+    {
+        SimRequest asked = world.Request(0, request);
+        world.Await(() => asked.IsOver, "an answer");
+        return asked.Reply!;
+    }
+
+    private static void Expect(SimWorld world, string expected, Action action)
+    {
+        Assert.Throws<SimulationFailedException>(action);
+        Assert.Equal("old-releases", world.Result.Violation!.Checker);
+        Assert.Contains(expected, world.Result.Violation.Explanation, StringComparison.Ordinal);
+    }
+}
