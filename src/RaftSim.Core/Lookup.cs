@@ -1,7 +1,7 @@
-#pragma warning disable RS0030 // Looked up only, never enumerated: the order of the hashes decides nothing.
+#pragma warning disable RS0030 // Never enumerated unsorted: the order of the hashes decides nothing.
 namespace RaftSim;
 
-/// <summary>A dictionary that cannot be enumerated.</summary>
+/// <summary>A dictionary that does not show the order of its hashes.</summary>
 /// <typeparam name="TKey">The type of the keys.</typeparam>
 /// <typeparam name="TValue">The type of the values.</typeparam>
 internal sealed class Lookup<TKey, TValue>(IEqualityComparer<TKey>? comparer = null)
@@ -33,6 +33,14 @@ internal sealed class Lookup<TKey, TValue>(IEqualityComparer<TKey>? comparer = n
 
     /// <summary>Removes a key and gives its value; returns false if the key does not exist.</summary>
     public bool TryTake(TKey key, out TValue value) => _values.Remove(key, out value!);
+
+    /// <summary>Removes all keys, and returns their values in the order of the keys, which must be comparable.</summary>
+    public TValue[] TakeAll()
+    {
+        TValue[] values = [.. _values.OrderBy(static pair => pair.Key).Select(static pair => pair.Value)];
+        _values.Clear();
+        return values;
+    }
 
     /// <summary>Removes all keys.</summary>
     public void Clear() => _values.Clear();

@@ -5,24 +5,16 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Lets callers that ask the same question at the same time share one request to the server, and the reply to it. A
-/// request is never shared with a caller that came after it was sent. So each reply was current at some moment between
-/// the caller's own request and its reply, as without sharing. Source: dissertation §6.4.
+/// Lets callers that ask the same question at the same time share one request to the server, and the reply to it.
+/// <see cref="ReadRounds{TServer, TRound}"/> decides which callers share.
 /// </summary>
 /// <param name="question">The request to the server.</param>
 /// <param name="answer">Creates the reply to all callers from the reply of the server.</param>
 /// <param name="time">Limits how long callers wait for the end of an earlier request.</param>
 internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answer> answer, TimeProvider time)
 {
-    // A request takes seconds if there is no leader. Later callers do not wait for its end, but only this long.
-    private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
-
-    // Limits the delay between two rounds on a busy machine.
-    private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
-
     private readonly Lock _gate = new();
-    private Round? _next;
-    private bool _isAsking;
+    private readonly ReadRounds<IOperator, Round> _rounds = new(static server => new(server, new()));
 
     /// <summary>
     /// Returns the reply to one caller. While a request is in progress, callers gather for the next one, which is sent
@@ -57,12 +49,7 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
     {
         lock (_gate)
         {
-            // The services of a program may return several servers. Only callers of the same one share a request.
-            isFirst = !_isAsking || (_next is not null && _next.Server != server);
-            Round round = isFirst ? new(server, new()) : _next ??= new(server, new());
-            _isAsking = true;
-            round.Callers++;
-            return round;
+            return _rounds.Join(server, out isFirst);
         }
     }
 
@@ -70,12 +57,10 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
     {
         lock (_gate)
         {
-            if (--round.Callers > 0)
+            if (!_rounds.Leave(round))
             {
                 return;
             }
-
-            _next = _next == round ? null : _next;
         }
 
         round.Cancel();
@@ -86,7 +71,8 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
         while (round is not null)
         {
             Task<Answer> asked = AskAsync(round);
-            await ((Task)asked).WaitAsync(_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)asked).WaitAsync(ReadLimits.Patience.ToTimeSpan(), time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(asked);
 
             // Requests that have already arrived are handled first, so that they join the next round. While callers wait,
@@ -96,14 +82,12 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
             {
                 await Task.Yield();
             }
-            while (Volatile.Read(ref _next) is not null && ThreadPool.PendingWorkItemCount > 0
-                && Stopwatch.GetElapsedTime(since) < _gathering);
+            while (_rounds.HasNext && ThreadPool.PendingWorkItemCount > 0
+                && Stopwatch.GetElapsedTime(since) < ReadLimits.GatherMax.ToTimeSpan());
 
             lock (_gate)
             {
-                round = _next;
-                _next = null;
-                _isAsking = round is not null;
+                round = _rounds.Next();
             }
         }
     }
@@ -112,13 +96,9 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
         answer(await round.Server.RequestAsync(question, round.Cancelled).ConfigureAwait(false));
 
     // One request with its callers. The source of its cancellation has no timer, so it needs no disposal.
-    private sealed class Round(IOperator server, CancellationTokenSource cancellation)
+    private sealed class Round(IOperator server, CancellationTokenSource cancellation) : ReadRound<IOperator>(server)
     {
         private readonly TaskCompletionSource<Answer> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public IOperator Server => server;
-
-        public int Callers { get; set; }
 
         public Task<Answer> Answer => _answer.Task;
 

@@ -10,31 +10,28 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed class ClientSession : IAsyncDisposable
 {
-    private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
-
     // A longer time than a timer allows is as good as none.
     private static readonly TimeSpan _timerMax = TimeSpan.FromDays(24);
 
     private readonly IReadOnlyList<IOperator> _servers;
-    private readonly ClientSessionOptions _options;
-    private readonly SessionNumbers _numbers = new();
+    private readonly TimeProvider _time;
+    private readonly MonotonicClock _clock;
+    private readonly Lock _gate = new();
+    private readonly SessionCalls _calls;
+    private readonly Dictionary<SessionCall, TaskCompletionSource> _turns = [];
     private readonly CancellationTokenSource _isEnding = new();
-    private readonly Task _keeping;
-    private long _usedAt;
-    private int _server;
+    private Task _keeping = Task.CompletedTask;
 
-    private ClientSession(IReadOnlyList<IOperator> servers, ClientSessionOptions options, LogIndex id)
+    private ClientSession(IReadOnlyList<IOperator> servers, ClientSessionOptions options)
     {
         _servers = servers;
-        _options = options;
-        Id = id;
-        _usedAt = options.Time.GetTimestamp();
-        _keeping = options.KeepsAlive ? KeepAliveAsync() : Task.CompletedTask;
+        _time = options.Time;
+        _clock = new MonotonicClock(_time);
+        _calls = new SessionCalls(servers.Count, options.Lifetime, options.RepeatFor);
     }
 
     /// <summary>The session's name: the index of the entry that opened it.</summary>
-    public LogIndex Id { get; }
+    public LogIndex Id => _calls.Id;
 
     /// <summary>
     /// Opens a session. Throws <see cref="ArgumentException"/> without servers or for a setting out of range, and
@@ -71,17 +68,17 @@ public sealed class ClientSession : IAsyncDisposable
             throw new ArgumentException(problem, nameof(options));
         }
 
-        // If the answer to an opening request is lost, that session stays unused and expires.
-        ClientSession opener = new(servers, options with { KeepsAlive = false }, LogIndex.Zero);
-        OpenSessionRequest open = new(options.Lifetime);
+        ClientSession session = new(servers, options);
         ServerReply opened =
-            await opener.AskAsync(() => open, options.Time.GetTimestamp(), cancellationToken).ConfigureAwait(false);
-        return opened switch
+            await session.AskAsync(session._calls.Open(session._clock.Now), null, cancellationToken).ConfigureAwait(false);
+        if (opened is ErrorReply error)
         {
-            SessionReply reply => (new ClientSession(servers, options, reply.Session), null),
-            ErrorReply error => (null, error),
-            _ => throw new InvariantException($"unexpected reply to opening a session: {opened}"),
-        };
+            return (null, error);
+        }
+
+        Invariant.Require(opened is SessionReply, $"unexpected reply to opening a session: {opened}");
+        session._keeping = options.KeepsAlive ? session.KeepAliveAsync() : Task.CompletedTask;
+        return (session, null);
     }
 
     /// <summary>
@@ -140,30 +137,18 @@ public sealed class ClientSession : IAsyncDisposable
         }
 
         ReadOnlyMemory<byte> command = RaftClient.Kept(payload, cancellationToken);
-        long startedAt = _options.Time.GetTimestamp();
-
-        // While the cluster has no leader, the commands that wait would only get more.
-        TimeSpan patience = _options.RepeatFor.ToTimeSpan();
-        patience = patience > TimeSpan.Zero && patience < _timerMax ? patience : Timeout.InfiniteTimeSpan;
-        if (await _numbers.TakeAsync(patience, _options.Time, cancellationToken).ConfigureAwait(false) is not { } number)
+        SessionCall call;
+        TaskCompletionSource? turn = null;
+        lock (_gate)
         {
-            string text = $"{Limits.SessionWindow} commands of the session have had no answer for {_options.RepeatFor}";
-            return new ErrorReply(ServerErrorKind.Busy, text);
+            call = _calls.Propose(command, _clock.Now);
+            if (call.IsWaiting)
+            {
+                _turns[call] = turn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
         }
 
-        try
-        {
-            return await AskAsync(
-                () => new ProposeRequest(command) { Session = new SessionNumber(Id, number, _numbers.OldestOpen) },
-                startedAt,
-                cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            // The command was answered or abandoned, so its number is never used again. Once a later command is
-            // applied, a late copy of this one no longer is.
-            _numbers.End(number);
-        }
+        return await AskAsync(call, turn?.Task, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -171,8 +156,8 @@ public sealed class ClientSession : IAsyncDisposable
     /// <see cref="ErrorReply"/>.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<ServerReply> KeepAsync(CancellationToken cancellationToken = default) => AskAsync(
-        () => new KeepSessionRequest(Id, _numbers.OldestOpen), _options.Time.GetTimestamp(), cancellationToken);
+    public Task<ServerReply> KeepAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(_calls.Keep(_clock.Now), null, cancellationToken);
 
     /// <summary>
     /// Closes the session. Asks each server once until one has closed it, which takes as long as a server waits for a
@@ -187,99 +172,101 @@ public sealed class ClientSession : IAsyncDisposable
 
         await _isEnding.CancelAsync().ConfigureAwait(false);
         await _keeping.ConfigureAwait(false);
-        int first = Volatile.Read(ref _server);
-        for (int i = 0; i < _servers.Count; i++)
-        {
-            IOperator server = _servers[(first + i) % _servers.Count];
-            if (await server.RequestAsync(new CloseSessionRequest(Id)).ConfigureAwait(false) is not ErrorReply)
-            {
-                break;
-            }
-        }
-
+        await AskAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
         _isEnding.Dispose();
     }
 
-    // Sends the same request through one server after another until one has a result.
-    private async Task<ServerReply> AskAsync(
-        Func<ServerRequest> request, long startedAt, CancellationToken cancellationToken)
+    // Waits for the turn of a call, if it has to, and makes its attempts.
+    private async Task<ServerReply> AskAsync(SessionCall call, Task? turn, CancellationToken cancellationToken)
     {
-        TimeSpan pause = _firstPause;
-        ErrorReply? unknown = null;
-        int denials = 0;
-        while (true)
-        {
-            int asked = Volatile.Read(ref _server);
-            long askedAt = _options.Time.GetTimestamp();
-            ServerReply reply = await _servers[asked].RequestAsync(request(), cancellationToken).ConfigureAwait(false);
-            if (reply is not ErrorReply error)
-            {
-                NoteUse(askedAt);
-                return reply;
-            }
-
-            unknown = error.Kind == ServerErrorKind.OutcomeUnknown ? error : unknown;
-            if (error.Kind == ServerErrorKind.SessionGone
-                || error.Reason is ReasonCode.CalledFromStateMachine or ReasonCode.CommandSkipped)
-            {
-                return error;
-            }
-
-            if (error.Reason == ReasonCode.CommandRefused)
-            {
-                // An earlier leader may have run another version of the state machine.
-                return unknown is null ? error : unknown with { Text = $"{error.Text}; an earlier attempt has no known outcome" };
-            }
-
-            // One server may not know a new token yet. If all deny the request, it is not repeated.
-            denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
-            if (denials >= _servers.Count || _options.Time.GetElapsedTime(startedAt) >= _options.RepeatFor.ToTimeSpan())
-            {
-                return unknown ?? error;
-            }
-
-            Interlocked.CompareExchange(ref _server, (asked + 1) % _servers.Count, asked);
-            await Task.Delay(pause, _options.Time, cancellationToken).ConfigureAwait(false);
-            pause = pause * 2 < _longestPause ? pause * 2 : _longestPause;
-        }
-    }
-
-    // The leader has recorded this use no earlier than the time of the request.
-    private void NoteUse(long askedAt)
-    {
-        long before = Volatile.Read(ref _usedAt);
-        while (askedAt > before)
-        {
-            before = Interlocked.CompareExchange(ref _usedAt, askedAt, before) is var seen && seen == before ? askedAt : seen;
-        }
-    }
-
-    // Keeps the session alive whenever it has not been used for a third of its lifetime, with one request at a time.
-    private async Task KeepAliveAsync()
-    {
-        TimeSpan third = (_options.Lifetime / 3).ToTimeSpan();
         try
         {
+            if (turn is not null && !await AwaitTurnAsync(turn, cancellationToken).ConfigureAwait(false))
+            {
+                return _calls.NoTurn;
+            }
+
             while (true)
             {
-                TimeSpan left = third - _options.Time.GetElapsedTime(Volatile.Read(ref _usedAt));
-                if (left > TimeSpan.Zero)
+                ServerRequest request = Attempt(call);
+                ServerReply reply = await _servers[call.Server].RequestAsync(request, cancellationToken).ConfigureAwait(false);
+                if (Answer(call, reply) is { } final)
                 {
-                    await Task.Delay(left, _options.Time, _isEnding.Token).ConfigureAwait(false);
-                    continue;
+                    return final;
                 }
 
-                ServerReply reply = await KeepAsync(_isEnding.Token).ConfigureAwait(false);
-                if (reply is ErrorReply { Kind: ServerErrorKind.SessionGone })
-                {
-                    // The next use of the session reports this.
-                    return;
-                }
+                await Task.Delay(call.Pause.ToTimeSpan(), _time, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            End(call);
+        }
+    }
 
-                if (reply is ErrorReply)
-                {
-                    await Task.Delay(_longestPause, _options.Time, _isEnding.Token).ConfigureAwait(false);
-                }
+    private async Task<bool> AwaitTurnAsync(Task turn, CancellationToken cancellationToken)
+    {
+        TimeSpan patience = _calls.Patience?.ToTimeSpan() is { } limit && limit < _timerMax ? limit : Timeout.InfiniteTimeSpan;
+        try
+        {
+            await turn.WaitAsync(patience, _time, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private ServerRequest Attempt(SessionCall call)
+    {
+        MonoTime now = _clock.Now;
+        lock (_gate)
+        {
+            return _calls.Attempt(call, now);
+        }
+    }
+
+    private ServerReply? Answer(SessionCall call, ServerReply reply)
+    {
+        MonoTime now = _clock.Now;
+        lock (_gate)
+        {
+            return _calls.Answer(call, reply, now);
+        }
+    }
+
+    private void End(SessionCall call)
+    {
+        lock (_gate)
+        {
+            _turns.Remove(call);
+            foreach (SessionCall admitted in _calls.End(call))
+            {
+                _turns[admitted].SetResult();
+            }
+        }
+    }
+
+    private MonoTime KeepAt()
+    {
+        lock (_gate)
+        {
+            return _calls.KeepAt;
+        }
+    }
+
+    // Renews the session with one request at a time. If it has expired, its next use reports that.
+    private async Task KeepAliveAsync()
+    {
+        try
+        {
+            for (MonoTime due = KeepAt(); due != MonoTime.Never; due = KeepAt())
+            {
+                // Timers count whole milliseconds, and a shorter delay would not wait at all.
+                TimeSpan left = TimeSpan.FromMilliseconds(Math.Ceiling((due - _clock.Now).ToTimeSpan().TotalMilliseconds));
+                Task step = left > TimeSpan.Zero ? Task.Delay(left, _time, _isEnding.Token) : KeepAsync(_isEnding.Token);
+                await step.ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (_isEnding.IsCancellationRequested)

@@ -3,35 +3,21 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The inputs of a server that it has not handled yet. Any thread can post inputs, and one thread takes all of them at
+/// An <see cref="InputQueue"/> for several threads. Any thread can post inputs, and one thread takes all of them at
 /// once. Messages from other servers are dropped when too many wait, but the server's own inputs never are.
 /// </summary>
 /// <remarks>
 /// While the server's thread sleeps, a thread that has posted inputs can borrow them and handle them itself. That saves the
 /// time until the other thread runs, which is most of the time of a commit when there is little load.
-/// <para>
-/// Requests can be held back, so that more of them share a round. They keep their order with all other requests. A
-/// deferred input does not start a round, but joins the next one.
-/// </para>
 /// </remarks>
 internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 {
-    // After a burst the buffers shrink back to this.
-    private const int CapacityKept = 4_096;
-
-    private readonly List<(ulong Id, ServerRequest Request)> _held = [];
+    private readonly InputQueue _inputs = new();
     private readonly Lock _gate = new();
     private readonly Signal _signal = new();
-    private ServerInput[] _waiting = new ServerInput[64];
-    private ServerInput[] _taken = new ServerInput[64];
-    private int _count;
     private int _receivedCount;
-    private int _takenCount;
-    private int _deferredCount;
-    private MonoTime _deferredUntil;
     private MonoTime _deadline;
     private MonoTime _sleepsUntil;
-    private MonoTime _heldUntil = MonoTime.Never;
     private bool _isAsleep;
     private bool _isWoken;
     private bool _isBorrowed;
@@ -44,13 +30,13 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         {
             lock (_gate)
             {
-                return _count + _held.Count;
+                return _inputs.Count + _inputs.HeldCount;
             }
         }
     }
 
     /// <summary>The number of held requests. It is read without the gate, so it may be slightly outdated.</summary>
-    public int HeldCount => _held.Count;
+    public int HeldCount => _inputs.HeldCount;
 
     /// <summary>Posts a message from another server; false when it was dropped.</summary>
     /// <param name="envelope">The message.</param>
@@ -70,12 +56,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            if (input.Kind is ServerInputKind.Requested or ServerInputKind.StopRequested)
-            {
-                AddHeld();
-            }
-
-            Add(input);
+            _inputs.Post(input);
             _receivedCount += isMessage ? 1 : 0;
             _isWoken |= wakes;
         }
@@ -101,14 +82,13 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            _held.Add((id, request));
-            if (_held.Count > 1)
+            if (!_inputs.Hold(id, request))
             {
                 return true;
             }
 
-            _heldUntil = clock.Now + limit;
-            if (_sleepsUntil <= _heldUntil)
+            _inputs.LimitHold(clock.Now, limit);
+            if (_sleepsUntil <= _inputs.HeldUntil)
             {
                 return true;
             }
@@ -131,25 +111,10 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            if (input.Kind == ServerInputKind.Requested)
-            {
-                AddHeld();
-            }
-
-            Add(input);
-            if (_deferredCount++ > 0)
+            if (!_inputs.Defer(input) || !_inputs.LimitDeferral(clock.Now, limit))
             {
                 return true;
             }
-
-            // Later inputs reuse the deadline until it passes, so the server's thread is notified only once.
-            MonoTime now = clock.Now;
-            if (now < _deferredUntil)
-            {
-                return true;
-            }
-
-            _deferredUntil = now + limit;
         }
 
         _signal.Set();
@@ -161,7 +126,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         lock (_gate)
         {
-            _deferredCount = 0;
+            _inputs.EndDeferral();
         }
     }
 
@@ -170,7 +135,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         lock (_gate)
         {
-            AddHeld();
+            _inputs.Release();
         }
     }
 
@@ -180,22 +145,15 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// </summary>
     public bool TryTake(MonoTime deadline, out ReadOnlySpan<ServerInput> inputs)
     {
-        // Releases the inputs of the last round, because entries and replies can be large.
-        Array.Clear(_taken, 0, _takenCount);
+        _inputs.Forget();
         _deadline = deadline;
         while (true)
         {
             lock (_gate)
             {
                 MonoTime now = clock.Now;
-                if (now >= _heldUntil)
-                {
-                    AddHeld();
-                }
-
-                bool defers = now < _deferredUntil;
-                _deferredCount = defers ? _deferredCount : 0;
-                _isAsleep = _isBorrowed || (_count == _deferredCount && !_isClosed && now < _deadline);
+                MonoTime limit = _inputs.Expire(now);
+                _isAsleep = _isBorrowed || (!_inputs.IsRoundDue && !_isClosed && now < _deadline);
                 if (!_isAsleep)
                 {
                     inputs = Take();
@@ -204,8 +162,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 
                 // The thread that has borrowed the inputs wakes this one when it returns them.
                 _isWoken &= _isBorrowed;
-                _sleepsUntil = _isBorrowed ? MonoTime.Never : MonoTime.Min(_deadline, _heldUntil);
-                _sleepsUntil = defers ? MonoTime.Min(_sleepsUntil, _deferredUntil) : _sleepsUntil;
+                _sleepsUntil = _isBorrowed ? limit : MonoTime.Min(_deadline, limit);
             }
 
             clock.Wait(_signal, _sleepsUntil);
@@ -220,7 +177,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         lock (_gate)
         {
-            if (!_isAsleep || _isWoken || _isBorrowed || _isClosed || _count == 0)
+            if (!_isAsleep || _isWoken || _isBorrowed || _isClosed || _inputs.Count == 0)
             {
                 inputs = default;
                 return false;
@@ -238,16 +195,15 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// <returns>Whether further inputs wait. Then <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
     public bool Return(MonoTime deadline, bool wakes)
     {
-        Array.Clear(_taken, 0, _takenCount);
+        _inputs.Forget();
         lock (_gate)
         {
-            _takenCount = 0;
             _isBorrowed = false;
             _isWoken |= wakes;
             _deadline = wakes ? default : deadline;
-            if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _heldUntil) >= _sleepsUntil)
+            if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _inputs.HeldUntil) >= _sleepsUntil)
             {
-                return _count > _deferredCount;
+                return _inputs.IsRoundDue;
             }
         }
 
@@ -269,39 +225,9 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         _signal.Set();
     }
 
-    private void AddHeld()
-    {
-        foreach ((ulong id, ServerRequest request) in _held)
-        {
-            Add(ServerInput.Requested(id, request));
-        }
-
-        _held.Clear();
-        _heldUntil = MonoTime.Never;
-    }
-
-    private void Add(in ServerInput input)
-    {
-        if (_count == _waiting.Length)
-        {
-            Array.Resize(ref _waiting, _count * 2);
-        }
-
-        _waiting[_count++] = input;
-    }
-
     private ReadOnlySpan<ServerInput> Take()
     {
-        if (_taken.Length > CapacityKept && _count < CapacityKept)
-        {
-            _taken = new ServerInput[CapacityKept];
-        }
-
-        (_waiting, _taken) = (_taken, _waiting);
-        _takenCount = _count;
-        _count = 0;
         _receivedCount = 0;
-        _deferredCount = 0;
-        return new ReadOnlySpan<ServerInput>(_taken, 0, _takenCount);
+        return _inputs.Take();
     }
 }

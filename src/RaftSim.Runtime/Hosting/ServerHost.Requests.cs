@@ -8,11 +8,8 @@ public sealed partial class ServerHost
     private const string ShuttingDown = "the server is shutting down";
 
     private readonly Lock _calling = new();
-    private readonly Dictionary<ulong, Call> _calls = [];
+    private readonly OpenCalls<Call> _calls = new(FullBatch, static () => ThreadPool.PendingWorkItemCount > 0);
     private ulong _lastRequestId;
-
-    // The calls that only wait for an index or for events. They are no sign of load, and have a limit of their own.
-    private int _waits;
     private bool _isClosedToCalls = true;
     private volatile bool _isStopping;
 
@@ -75,43 +72,39 @@ public sealed partial class ServerHost
         }
 
         ServerRequest request = call.Request;
+        CallRoute route;
         bool isAlone;
-        bool isDeferred;
         lock (_calling)
         {
-            int alike = request is WaitRequest ? _waits : _calls.Count - _waits;
-            if (alike >= Limits.PendingRequestsMax)
+            if (_calls.Objection(request) is { } objection)
             {
-                return new ErrorReply(ServerErrorKind.Busy, $"{alike} requests are already waiting");
+                return objection;
             }
 
-            bool isHeld = request is ProposeRequest && HoldsCommands;
-            isDeferred = request is QueryRequest && DefersQueries;
+            route = _calls.RouteOf(request, _handlesAnywhere && MayGather);
 
             // With several callers it is faster to let requests gather until the loop takes them together.
-            isAlone = _handlesAnywhere && _calls.Count == _waits && !isHeld && !isDeferred;
+            isAlone = _handlesAnywhere && route == CallRoute.Alone;
             ulong id = call.Id = ++_lastRequestId;
-            bool isTaken = !_isStopping && !_isClosedToCalls && (isHeld, isDeferred) switch
+            bool isTaken = !_isStopping && !_isClosedToCalls && route switch
             {
-                (true, _) => _inbox.TryHold(id, request, HoldMax),
-                (_, true) => _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax),
+                CallRoute.Held => _inbox.TryHold(id, request, HoldMax),
+                CallRoute.Deferred => _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax),
                 _ => _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone),
             };
             if (!isTaken)
             {
-                return Unavailable(_isStopping ? ShuttingDown : $"{Name} is not running");
+                return HostReplies.Unavailable(_isStopping ? ShuttingDown : $"{Name} is not running");
             }
 
-            _calls.Add(id, call);
-            _commands += request is ProposeRequest ? 1 : 0;
-            _waits += request is WaitRequest ? 1 : 0;
+            _calls.Add(id, request, call);
         }
 
         if (isAlone)
         {
             HandleHere();
         }
-        else if (isDeferred)
+        else if (route == CallRoute.Deferred)
         {
             ScheduleQueries();
         }
@@ -119,10 +112,6 @@ public sealed partial class ServerHost
         ScheduleBatchIfDue();
         return null;
     }
-
-    /// <summary>The reply of a server that does not run: nothing was done.</summary>
-    internal static ErrorReply Unavailable(string text) =>
-        new(ServerErrorKind.Refused, text) { Reason = ReasonCode.Unavailable };
 
     private int CountCalls()
     {
@@ -138,32 +127,23 @@ public sealed partial class ServerHost
     {
         lock (_calling)
         {
-            _calls.Remove(requestId, out Call? call);
-            _commands -= call?.Request is ProposeRequest ? 1 : 0;
-            _waits -= call?.Request is WaitRequest ? 1 : 0;
-            return call;
+            return _calls.Remove(requestId);
         }
     }
 
-    // Answers all remaining callers, because the server will not. A read has had no effect, but a write may have been
-    // carried out, or may still be.
+    // Answers all remaining callers, because the server will not.
     private void AnswerEverybody()
     {
-        List<Call> left;
+        (Call Caller, ErrorReply Reply)[] left;
         lock (_calling)
         {
             _isClosedToCalls = true;
-            left = [.. _calls.Values];
-            _calls.Clear();
-            _commands = _waits = 0;
+            left = _calls.RemoveAll(_failure is null ? ShuttingDown : "the server has failed");
         }
 
-        string reason = _failure is null ? ShuttingDown : "the server has failed";
-        foreach (Call call in left)
+        foreach ((Call call, ErrorReply reply) in left)
         {
-            call.Answer(call.Request.IsWrite
-                ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: the outcome is unknown")
-                : Unavailable(reason));
+            call.Answer(reply);
         }
     }
 
@@ -188,7 +168,7 @@ public sealed partial class ServerHost
                 token.UnsafeRegister(static (call, cancelled) => ((Call)call!).Cancel(cancelled), this);
             lock (host._calling)
             {
-                if (host._calls.ContainsKey(Id))
+                if (host._calls.Contains(Id))
                 {
                     _cancellation = registration;
                     return;

@@ -65,7 +65,7 @@ public sealed partial class LocalServer : IOperator
     public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
         _host is { Completion.IsCompleted: false } host
             ? host.RequestAsync(request, cancellationToken)
-            : Task.FromResult<ServerReply>(ServerHost.Unavailable($"{Name} is not running"));
+            : Task.FromResult<ServerReply>(HostReplies.Unavailable($"{Name} is not running"));
 
     /// <summary>
     /// Starts it, or starts it again with the data it had. Throws <see cref="ServerFailedException"/> with one clear line

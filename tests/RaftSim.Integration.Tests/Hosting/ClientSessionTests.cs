@@ -180,7 +180,7 @@ public sealed class ClientSessionTests
         server.Answer(new CommandReply(new(2), default));
         await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(Quick.SafetyNet);
 
-        Assert.Equal(Limits.SessionWindow + 2UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
+        Assert.Equal(Limits.SessionWindow + 1UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
         Assert.False(last.IsCompleted);
         Assert.All(first.Take(2), reply => Assert.IsType<CommandReply>(reply.Result));
     }

@@ -1,0 +1,144 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// The inputs of a server that it has not handled yet. Requests can be held back, so that more of them share a round. They keep
+/// their order with all other requests. A deferred input does not start a round, but joins the next one.
+/// </summary>
+internal sealed class InputQueue
+{
+    private const int CapacityFirst = 4;
+
+    // After a burst the buffers shrink back to this.
+    private const int CapacityKept = 4_096;
+
+    private readonly List<(ulong Id, ServerRequest Request)> _held = [];
+    private ServerInput[] _waiting = new ServerInput[CapacityFirst];
+    private ServerInput[] _taken = new ServerInput[CapacityFirst];
+    private int _takenCount;
+    private int _deferredCount;
+    private MonoTime _deferredUntil;
+
+    /// <summary>The usual time limit for held requests and deferred inputs.</summary>
+    public static Duration HoldMax => Duration.Milliseconds(2);
+
+    /// <summary>The number of inputs for the next round. Held requests are not among them.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>The number of held requests.</summary>
+    public int HeldCount => _held.Count;
+
+    /// <summary>When the held requests are released at the latest.</summary>
+    public MonoTime HeldUntil { get; private set; } = MonoTime.Never;
+
+    /// <summary>Whether an input waits that starts a round.</summary>
+    public bool IsRoundDue => Count > _deferredCount;
+
+    /// <summary>Adds an input to the next round. A request, or the request to stop, comes after those that are held.</summary>
+    public void Post(in ServerInput input)
+    {
+        if (input.Kind is ServerInputKind.Requested or ServerInputKind.StopRequested)
+        {
+            Release();
+        }
+
+        Add(input);
+    }
+
+    /// <summary>Holds a request back. Returns whether it is the first of a batch; <see cref="LimitHold"/> must follow.</summary>
+    public bool Hold(ulong id, ServerRequest request)
+    {
+        _held.Add((id, request));
+        return _held.Count == 1;
+    }
+
+    /// <summary>Sets the time limit of a new batch.</summary>
+    public void LimitHold(MonoTime now, Duration limit) => HeldUntil = now + limit;
+
+    /// <summary>Adds the held requests to the next round.</summary>
+    public void Release()
+    {
+        foreach ((ulong id, ServerRequest request) in _held)
+        {
+            Add(ServerInput.Requested(id, request));
+        }
+
+        _held.Clear();
+        HeldUntil = MonoTime.Never;
+    }
+
+    /// <summary>Posts an input that can wait. Returns whether it is the first; <see cref="LimitDeferral"/> must follow.</summary>
+    public bool Defer(in ServerInput input)
+    {
+        Post(input);
+        return _deferredCount++ == 0;
+    }
+
+    /// <summary>
+    /// Sets the time limit of deferred inputs, and returns whether it has changed. A limit is reused until it passes, so that the
+    /// server's thread is notified only once.
+    /// </summary>
+    public bool LimitDeferral(MonoTime now, Duration limit)
+    {
+        if (now < _deferredUntil)
+        {
+            return false;
+        }
+
+        _deferredUntil = now + limit;
+        return true;
+    }
+
+    /// <summary>Makes deferred inputs ordinary ones.</summary>
+    public void EndDeferral() => _deferredCount = 0;
+
+    /// <summary>Ends the waits that have reached their time limit, and returns the next limit.</summary>
+    public MonoTime Expire(MonoTime now)
+    {
+        if (now >= HeldUntil)
+        {
+            Release();
+        }
+
+        if (now < _deferredUntil)
+        {
+            return MonoTime.Min(HeldUntil, _deferredUntil);
+        }
+
+        EndDeferral();
+        return HeldUntil;
+    }
+
+    /// <summary>Takes the inputs of a round, in their order. They are valid until <see cref="Forget"/>.</summary>
+    public ReadOnlySpan<ServerInput> Take()
+    {
+        if (_taken.Length > CapacityKept && Count < CapacityKept)
+        {
+            _taken = new ServerInput[CapacityKept];
+        }
+
+        (_waiting, _taken) = (_taken, _waiting);
+        _takenCount = Count;
+        Count = 0;
+        _deferredCount = 0;
+        return new ReadOnlySpan<ServerInput>(_taken, 0, _takenCount);
+    }
+
+    /// <summary>
+    /// Drops the inputs that were taken, because entries and replies can be large. It touches nothing that posting does.
+    /// </summary>
+    public void Forget()
+    {
+        Array.Clear(_taken, 0, _takenCount);
+        _takenCount = 0;
+    }
+
+    private void Add(in ServerInput input)
+    {
+        if (Count == _waiting.Length)
+        {
+            Array.Resize(ref _waiting, Count * 2);
+        }
+
+        _waiting[Count++] = input;
+    }
+}

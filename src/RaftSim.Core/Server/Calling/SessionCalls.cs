@@ -1,0 +1,169 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// The caller's side of a client session: the numbers of its commands, which server is asked, when a request is repeated, what
+/// its caller learns, and when the session is renewed. Source: dissertation §6.3.
+/// </summary>
+/// <remarks>
+/// A call is begun, then attempted and answered until it has a final reply, and then ended. It may be ended at any time.
+/// </remarks>
+/// <param name="servers">The number of servers, which are asked in turn.</param>
+/// <param name="lifetime">How long the session may stay unused.</param>
+/// <param name="repeatFor">How long a request without a result is repeated.</param>
+/// <param name="window">How many consecutive numbers may be in progress.</param>
+internal sealed class SessionCalls(int servers, Duration lifetime, Duration repeatFor, int window = Limits.SessionWindow)
+{
+    private static readonly Duration _firstPause = Duration.Milliseconds(20);
+    private static readonly Duration _longestPause = Duration.Seconds(1);
+
+    private readonly SortedSet<ulong> _open = [];
+    private readonly Queue<SessionCall> _waiting = new();
+    private ulong _last;
+    private int _server;
+    private MonoTime _usedAt;
+    private MonoTime _keepFrom;
+
+    /// <summary>The name of the session; zero until it is open.</summary>
+    public LogIndex Id { get; private set; }
+
+    /// <summary>When to renew the session: after a third of its lifetime without use. Never, once it has expired.</summary>
+    public MonoTime KeepAt => MonoTime.Max(_usedAt + (lifetime / 3), _keepFrom);
+
+    /// <summary>How long a command waits for its turn; null for no limit. Without a leader, ever more would wait.</summary>
+    public Duration? Patience => repeatFor > Duration.Zero ? repeatFor : null;
+
+    /// <summary>The reply to a command that has used up its <see cref="Patience"/>.</summary>
+    public ErrorReply NoTurn => new(ServerErrorKind.Busy, $"{window} commands of the session have had no answer for {repeatFor}");
+
+    private ulong OldestOpen => _open.Count == 0 ? _last + 1 : _open.Min;
+
+    private bool HasRoom => _last + 1 - OldestOpen < (ulong)window;
+
+    /// <summary>Begins to open the session. If the answer to an attempt is lost, that session stays unused and expires.</summary>
+    public SessionCall Open(MonoTime now) => new(new OpenSessionRequest(lifetime), now);
+
+    /// <summary>Begins to renew the session.</summary>
+    public SessionCall Keep(MonoTime now) => new(new KeepSessionRequest(Id), now);
+
+    /// <summary>Begins to close the session. Each server is asked at most once.</summary>
+    public SessionCall Close(MonoTime now) => new(new CloseSessionRequest(Id), now) { Server = _server };
+
+    /// <summary>Begins a command. If the window is full, it waits until <see cref="End"/> returns it.</summary>
+    public SessionCall Propose(ReadOnlyMemory<byte> command, MonoTime now)
+    {
+        SessionCall call = new(new ProposeRequest(command), now);
+        if (HasRoom)
+        {
+            Admit(call);
+        }
+        else
+        {
+            _waiting.Enqueue(call);
+        }
+
+        return call;
+    }
+
+    /// <summary>Returns the next request of a call. It must be sent to <see cref="SessionCall.Server"/>.</summary>
+    public ServerRequest Attempt(SessionCall call, MonoTime now)
+    {
+        call.Server = call.Request is CloseSessionRequest ? call.Server : _server;
+        call.AskedAt = now;
+        return call.Request switch
+        {
+            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Number, OldestOpen) },
+            KeepSessionRequest keep => keep with { OldestOpen = OldestOpen },
+            _ => call.Request with { },
+        };
+    }
+
+    /// <summary>
+    /// Handles the reply to an attempt. Returns the reply for the caller, or null if another attempt follows after
+    /// <see cref="SessionCall.Pause"/>.
+    /// </summary>
+    public ServerReply? Answer(SessionCall call, ServerReply reply, MonoTime now)
+    {
+        if (reply is not ErrorReply error)
+        {
+            // The leader has recorded this use no earlier than the time of the request.
+            _usedAt = MonoTime.Max(_usedAt, call.AskedAt);
+            Id = reply is SessionReply opened ? opened.Session : Id;
+            return reply;
+        }
+
+        call.Failures++;
+        int next = (call.Server + 1) % servers;
+        if (call.Request is CloseSessionRequest)
+        {
+            call.Server = next;
+            return call.Failures < servers ? null : error;
+        }
+
+        if (FinalReply(call, error, now) is not { } final)
+        {
+            // Calls that fail at the same server move on by one server, not by one each.
+            _server = _server == call.Server ? next : _server;
+            Duration doubled = call.Failures == 1 ? _firstPause : call.Pause * 2;
+            call.Pause = doubled < _longestPause ? doubled : _longestPause;
+            return null;
+        }
+
+        if (call.Request is KeepSessionRequest)
+        {
+            _keepFrom = final.Kind == ServerErrorKind.SessionGone ? MonoTime.Never : now + _longestPause;
+        }
+
+        return final;
+    }
+
+    /// <summary>
+    /// Ends a call that was answered or abandoned, and returns the commands that have their turn now. The number is never used
+    /// again. Once a later command is applied, a late copy of this one no longer is.
+    /// </summary>
+    public IReadOnlyList<SessionCall> End(SessionCall call)
+    {
+        call.IsOver = true;
+        _open.Remove(call.Number);
+        List<SessionCall>? admitted = null;
+        while (_waiting.TryPeek(out SessionCall? next) && (next.IsOver || HasRoom))
+        {
+            _waiting.Dequeue();
+            if (!next.IsOver)
+            {
+                Admit(next);
+                (admitted ??= []).Add(next);
+            }
+        }
+
+        return admitted is null ? Array.Empty<SessionCall>() : admitted;
+    }
+
+    private void Admit(SessionCall call)
+    {
+        call.Number = ++_last;
+        _open.Add(call.Number);
+    }
+
+    // A reply may say that nothing was done only if that is true of every attempt.
+    private ErrorReply? FinalReply(SessionCall call, ErrorReply error, MonoTime now)
+    {
+        call.Unknown = error.Kind == ServerErrorKind.OutcomeUnknown ? error : call.Unknown;
+        if (error.Kind == ServerErrorKind.SessionGone
+            || error.Reason is ReasonCode.CalledFromStateMachine or ReasonCode.CommandSkipped)
+        {
+            return error;
+        }
+
+        if (error.Reason == ReasonCode.CommandRefused)
+        {
+            // An earlier leader may have run another version of the state machine.
+            return call.Unknown is { } unknown
+                ? unknown with { Text = $"{error.Text}; an earlier attempt has no known outcome" }
+                : error;
+        }
+
+        // One server may not know a new token yet. If all deny the request, it is not repeated.
+        call.Denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
+        return call.Denials >= servers || now - call.StartedAt >= repeatFor ? call.Unknown ?? error : null;
+    }
+}
