@@ -1,0 +1,122 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+using static Microsoft.CodeAnalysis.CSharp.SyntaxFactory;
+
+namespace RaftSim.Mutations;
+
+/// <summary>Draws mechanical mutations of Raft, storage, the server and autopilot: a third of each kind.</summary>
+internal static class MutationDraw
+{
+    private static readonly string[] _folders = ["Raft", "Storage", "Server", "Autopilot"];
+
+    private static readonly (string Name, Func<SyntaxNode, Edit?> Mutate)[] _kinds =
+        [("negated", Negate), ("bound moved", MoveBound), ("dropped", Drop)];
+
+    /// <summary>
+    /// Returns the mutations that compile and have the lowest hashes of the seed and their place. So a change elsewhere in
+    /// the source leaves a draw nearly the same.
+    /// </summary>
+    public static List<Bug> Of(CoreSource source, int seed, int count)
+    {
+        SyntaxNode[] nodes =
+            [.. NodesOf(source).Where(node => node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax))];
+        List<Bug> drawn = [];
+        for (int kind = 0; kind < _kinds.Length; kind++)
+        {
+            // A node is changed once, because a second mutation would find another node in its place.
+            HashSet<SyntaxNode> taken = [.. drawn.Select(bug => bug.Edits[0].Node)];
+            drawn.AddRange(All(nodes, _kinds[kind].Name, _kinds[kind].Mutate)
+                .OrderBy(bug => Hash(string.Create(CultureInfo.InvariantCulture, $"{seed} {bug.Name}")), StringComparer.Ordinal)
+                .Where(bug => !taken.Contains(bug.Edits[0].Node) && source.Compiles(bug.Edits[0]))
+                .Take((count + kind) / _kinds.Length));
+        }
+
+        return drawn;
+    }
+
+    /// <summary>Returns the code from which mutations are drawn.</summary>
+    public static IEnumerable<SyntaxNode> NodesOf(CoreSource source) =>
+        source.Files.Where(IsInScope).SelectMany(file => file.GetRoot().DescendantNodes(IsInScope)).Where(IsInScope);
+
+    private static IEnumerable<Bug> All(SyntaxNode[] nodes, string kind, Func<SyntaxNode, Edit?> mutate) => nodes
+        .Select(mutate).OfType<Edit>()
+        .GroupBy(edit => $"{edit.Node.SyntaxTree.FilePath} {kind} {TextOf(edit.Node)}", StringComparer.Ordinal)
+        .SelectMany(alike => alike.Select((edit, number) => new Bug(
+            Hash(string.Create(CultureInfo.InvariantCulture, $"{alike.Key} {number}"))[..8],
+            $"{PlaceOf(edit.Node)} {kind}: {TextOf(edit.Node)}",
+            [edit])));
+
+    // Typed state machines are adapters for a user's code, which default worlds do not have.
+    private static bool IsInScope(SyntaxTree file) =>
+        file.FilePath.Split('/') is ["src", "RaftSim.Core", string folder, not "Typed", ..] && _folders.Contains(folder);
+
+    // Assertions, the checks of arguments and settings, and texts decide nothing in a correct program.
+    private static bool IsInScope(SyntaxNode node) => node switch
+    {
+        ExpressionStatementSyntax { Expression: InvocationExpressionSyntax call } =>
+            TextOf(call.Expression) is not "Invariant.Require" && !TextOf(call.Expression).Contains("ThrowIf", StringComparison.Ordinal),
+        IfStatementSyntax { Statement: BlockSyntax { Statements: [ThrowStatementSyntax thrown] } } =>
+            !TextOf(thrown).StartsWith("throw new Argument", StringComparison.Ordinal),
+        MethodDeclarationSyntax method => method.Identifier.Text is not "ToString"
+            && !method.ParameterList.Parameters.Any(parameter => TextOf(parameter.Type!) is "SettingProblems"),
+        _ => node is not InterpolatedStringExpressionSyntax,
+    };
+
+    // The condition of a branch or loop, or one part of a condition with && or ||.
+    private static Edit? Negate(SyntaxNode node)
+    {
+        bool isCondition = node is ExpressionSyntax && node.Parent switch
+        {
+            IfStatementSyntax or WhileStatementSyntax or DoStatementSyntax or WhenClauseSyntax => true,
+            ConditionalExpressionSyntax choice => choice.Condition == node,
+            _ => IsLogical(node.Parent),
+        };
+        return isCondition && !IsLogical(node)
+            ? new Edit(node, (current, isOn) => ParenthesizedExpression(
+                BinaryExpression(SyntaxKind.NotEqualsExpression, ParenthesizedExpression((ExpressionSyntax)current), isOn)))
+            : null;
+    }
+
+    // A comparison includes or excludes its bound, or "+ 1" or "- 1" is left out.
+    private static Edit? MoveBound(SyntaxNode node)
+    {
+        SyntaxKind? moved = node.Kind() switch
+        {
+            SyntaxKind.LessThanExpression => SyntaxKind.LessThanOrEqualExpression,
+            SyntaxKind.LessThanOrEqualExpression => SyntaxKind.LessThanExpression,
+            SyntaxKind.GreaterThanExpression => SyntaxKind.GreaterThanOrEqualExpression,
+            SyntaxKind.GreaterThanOrEqualExpression => SyntaxKind.GreaterThanExpression,
+            _ => null,
+        };
+        bool isStep = node.Kind() is SyntaxKind.AddExpression or SyntaxKind.SubtractExpression
+            && TextOf(((BinaryExpressionSyntax)node).Right) is "1";
+        return moved is null && !isStep ? null : new Edit(node, (current, isOn) =>
+        {
+            BinaryExpressionSyntax clean = (BinaryExpressionSyntax)current;
+            ExpressionSyntax wrong = moved is { } kind ? BinaryExpression(kind, clean.Left, clean.Right) : clean.Left;
+            return ParenthesizedExpression(ConditionalExpression(isOn, wrong, clean));
+        });
+    }
+
+    // An assignment, a call, or a jump without a value.
+    private static Edit? Drop(SyntaxNode node) =>
+        node is ExpressionStatementSyntax or ContinueStatementSyntax or ReturnStatementSyntax { Expression: null }
+            ? new Edit(node, (current, isOn) => IfStatement(
+                PrefixUnaryExpression(SyntaxKind.LogicalNotExpression, isOn), (StatementSyntax)current))
+            : null;
+
+    private static bool IsLogical(SyntaxNode? node) =>
+        node.IsKind(SyntaxKind.LogicalAndExpression) || node.IsKind(SyntaxKind.LogicalOrExpression);
+
+    private static string PlaceOf(SyntaxNode node) => string.Create(CultureInfo.InvariantCulture,
+        $"{node.SyntaxTree.FilePath["src/RaftSim.Core/".Length..]}:{node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}");
+
+    private static string TextOf(SyntaxNode node) =>
+        string.Join(' ', node.ToString().Split(default(char[]), StringSplitOptions.RemoveEmptyEntries));
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+}

@@ -1,0 +1,66 @@
+using static System.FormattableString;
+
+namespace RaftSim.Mutations;
+
+/// <summary>Measures the processor time that default worlds need to find each planted bug, in one or two checkouts.</summary>
+internal static class PlantedRace
+{
+    // Enough for the just-in-time compiler to finish, whose time belongs to no bug.
+    private const int WarmUpSeeds = 150;
+
+    private const int RateSeeds = 150;
+
+    /// <summary>The checkouts take turns, so that the load of the machine affects them alike.</summary>
+    public static void Run(IReadOnlyList<Simulator> simulators, IReadOnlyList<string> names, ulong first, int seeds)
+    {
+        _ = RatesOf(simulators, first + RateSeeds, WarmUpSeeds);
+        Console.WriteLine(Row("virtual seconds a second", RatesOf(simulators, first, RateSeeds).Select(rate => Invariant($"{rate:F0}"))));
+        List<Search[]> rows = [];
+        for (int bug = 0; bug < names.Count; bug++)
+        {
+            rows.Add([.. simulators.Select(simulator => Find(simulator, bug, first, seeds))]);
+            Console.WriteLine(Row(names[bug], rows[^1].Select(each => Invariant($"{each.Seconds,6:F1} s {each.Seeds,5} {each.Checker}"))));
+        }
+
+        Search[][] columns = [.. simulators.Select((_, column) => rows.Select(row => row[column]).ToArray())];
+        Console.WriteLine(Row("missed", columns.Select(column => Invariant($"{column.Count(each => each.Checker is Search.Missed)}"))));
+        Console.WriteLine(Row("all", columns.Select(column =>
+            Invariant($"{column.Sum(each => each.Seconds),6:F1} s {column.Sum(each => each.Seeds),5}"))));
+        if (columns is [Search[] own, Search[] other])
+        {
+            double mean = Math.Exp(own.Zip(other, (one, two) => Math.Log(one.Seconds / two.Seconds)).Average());
+            Console.WriteLine(Invariant(
+                $"ratio of the sums {own.Sum(each => each.Seconds) / other.Sum(each => each.Seconds):F2}, geometric mean of the ratios {mean:F2}"));
+        }
+    }
+
+    private static double[] RatesOf(IReadOnlyList<Simulator> simulators, ulong first, int seeds)
+    {
+        Outcome[][] rows = [.. Enumerable.Range(0, seeds).Select(i => simulators.Select(each => each.Clean(first + (ulong)i)).ToArray())];
+        return [.. simulators.Select((_, column) => rows.Sum(row => row[column].VirtualSeconds) / rows.Sum(row => row[column].Seconds))];
+    }
+
+    private static Search Find(Simulator simulator, int bug, ulong first, int seeds)
+    {
+        double seconds = 0;
+        for (int done = 0; done < seeds; done++)
+        {
+            Outcome outcome = simulator.Run(first + (ulong)done, bug);
+            seconds += outcome.Seconds;
+            if (outcome.Checker is { } checker)
+            {
+                _ = simulator.Clean(first + (ulong)done);
+                return new Search(checker, done + 1, seconds);
+            }
+        }
+
+        return new Search(Search.Missed, seeds, seconds);
+    }
+
+    private static string Row(string name, IEnumerable<string> cells) => $"{name,-42}{string.Concat(cells.Select(cell => $"{cell,-40}"))}".TrimEnd();
+
+    private sealed record Search(string Checker, int Seeds, double Seconds)
+    {
+        public const string Missed = "MISSED";
+    }
+}

@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace RaftSim.Mutations;
+
+/// <summary>
+/// A build with bugs, and a <see cref="Worker"/> that runs it. A bug may hang or end that process; it is then replaced.
+/// </summary>
+internal sealed class Simulator : IDisposable
+{
+    // Several times as long as the slowest clean world takes in a new process.
+    private static readonly TimeSpan _hangsAfter = TimeSpan.FromSeconds(30);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftsim-bugs-");
+    private readonly Dictionary<ulong, Outcome> _clean = [];
+    private Process? _worker;
+
+    private Simulator() { }
+
+    public static Simulator Build(CoreSource source, IReadOnlyList<Bug> bugs)
+    {
+        Simulator simulator = new();
+        try
+        {
+            source.Build(bugs, simulator._folder.FullName);
+            return simulator;
+        }
+        catch
+        {
+            simulator.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Returns the outcome of a seed without bugs. Throws if it fails, because no find would then count.</summary>
+    public Outcome Clean(ulong seed)
+    {
+        Outcome outcome = _clean[seed] = _clean.GetValueOrDefault(seed) ?? Run(seed);
+        return outcome.Checker is null
+            ? outcome
+            : throw new InvalidOperationException(FormattableString.Invariant($"seed {seed} fails without a bug: {outcome.Checker}"));
+    }
+
+    public Outcome Run(ulong seed, params int[] bugs)
+    {
+        _worker ??= Start();
+        TimeSpan before = _worker.TotalProcessorTime, spent = TimeSpan.Zero;
+        _worker.StandardInput.WriteLine(JsonSerializer.Serialize(new Trial(seed, bugs)));
+        Task<string?> line = _worker.StandardOutput.ReadLineAsync();
+        while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < _hangsAfter)
+        {
+            _worker.Refresh();
+            spent = _worker.HasExited ? spent : _worker.TotalProcessorTime - before;
+        }
+
+        if (line is { IsCompleted: true, Result: { } answer })
+        {
+            return JsonSerializer.Deserialize<Outcome>(answer)!;
+        }
+
+        Stop();
+        return new Outcome(spent < _hangsAfter ? "(crash)" : "(hang)", spent.TotalSeconds);
+    }
+
+    public void Dispose()
+    {
+        Stop();
+        _folder.Delete(recursive: true);
+    }
+
+    private Process Start()
+    {
+        Process worker = Process.Start(new ProcessStartInfo("dotnet", [Path.Combine(_folder.FullName, "RaftSim.Mutations.dll"), "worker"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+
+        // Discards the stack of a crash, which could fill the pipe.
+        worker.BeginErrorReadLine();
+        return worker;
+    }
+
+    private void Stop()
+    {
+        _worker?.Kill();
+        _worker?.WaitForExit();
+        _worker?.Dispose();
+        _worker = null;
+    }
+}

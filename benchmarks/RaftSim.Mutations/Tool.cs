@@ -1,0 +1,20 @@
+using System.Diagnostics;
+
+namespace RaftSim.Mutations;
+
+/// <summary>Runs another program to its end.</summary>
+internal static class Tool
+{
+    /// <summary>Throws <see cref="InvalidOperationException"/> with the program's output if it fails.</summary>
+    public static void Run(string folder, string program, params string[] arguments)
+    {
+        using Process process = Process.Start(
+            new ProcessStartInfo(program, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true })!;
+        string output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"{program} {string.Join(' ', arguments)} failed in {folder}\n{output}".TrimEnd());
+        }
+    }
+}

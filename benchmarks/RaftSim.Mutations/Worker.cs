@@ -1,0 +1,47 @@
+using System.Text.Json;
+using RaftSim.Simulation;
+
+namespace RaftSim.Mutations;
+
+/// <summary>A default world with some bugs switched on.</summary>
+internal sealed record Trial(ulong Seed, int[] Bugs);
+
+/// <summary>The result of a trial.</summary>
+/// <param name="Checker">The checker that failed; <see langword="null"/> if the world passed.</param>
+/// <param name="Seconds">The processor time that it took.</param>
+internal sealed record Outcome(string? Checker, double Seconds)
+{
+    public double VirtualSeconds { get; init; }
+
+    public UInt128 Trace { get; init; }
+
+    /// <summary>The bugs, on or off, in code that has run.</summary>
+    public int[] Reached { get; init; } = [];
+}
+
+/// <summary>The process that runs worlds: a line of input is a trial, and a line of output its outcome.</summary>
+internal static class Worker
+{
+    public static void Serve()
+    {
+        Type switches = typeof(Duration).Assembly.GetType(CoreSource.Switches, throwOnError: true)!;
+        bool[] on = (bool[])switches.GetField("On")!.GetValue(null)!;
+        bool[] reached = (bool[])switches.GetField("Reached")!.GetValue(null)!;
+        while (Console.ReadLine() is { } line)
+        {
+            Trial trial = JsonSerializer.Deserialize<Trial>(line)!;
+            Array.Clear(on);
+            Array.Clear(reached);
+            Array.ForEach(trial.Bugs, bug => on[bug] = true);
+            TimeSpan before = Environment.CpuUsage.TotalTime;
+            SimulationResult result = SimWorld.Swarm(trial.Seed).Run(Duration.Seconds(60));
+            Console.WriteLine(JsonSerializer.Serialize(
+                new Outcome(result.Violation?.Checker, (Environment.CpuUsage.TotalTime - before).TotalSeconds)
+                {
+                    VirtualSeconds = result.Elapsed.Nanos / 1e9,
+                    Trace = result.TraceHash,
+                    Reached = [.. Enumerable.Range(0, reached.AsSpan().LastIndexOf(true) + 1).Where(bug => reached[bug])],
+                }));
+        }
+    }
+}
