@@ -21,6 +21,8 @@ internal enum Concern : byte
     Scenario = 14,
     Refusal = 15,
     Nomad = 16,
+    Host = 30,
+    Crowd = 31,
     MachineUpgrade = 50,
     StateFolder = 51,
     OldRelease = 70,

@@ -40,6 +40,9 @@ internal enum SimEventKind : byte
 
     /// <summary>The leader's job does its next step, on all servers.</summary>
     Job = 11,
+
+    /// <summary>A timer of a caller or of a server's host; the slot holds its action.</summary>
+    Caller = 12,
 }
 
 /// <summary>A future event.</summary>

@@ -39,4 +39,7 @@ public sealed class SimRequest
     public bool IsOver => Reply is not null || IsLost;
 
     internal int Incarnation { get; }
+
+    /// <summary>Receives what the caller learns: the reply, or that the server has stopped.</summary>
+    internal Action<ServerReply>? Answered { get; init; }
 }

@@ -106,7 +106,10 @@ public sealed partial class SimWorld
                 Refuse(server, next);
                 break;
             case SimEventKind.Workload:
-                _workload!.Next();
+                SimCallers.Guard(_workload!.Next);
+                break;
+            case SimEventKind.Caller:
+                Callers.Run(next.Slot);
                 break;
             case SimEventKind.Job:
                 Jobs!.Next();
@@ -182,7 +185,10 @@ public sealed partial class SimWorld
         _hash.Add(_digest.Of(envelope));
     }
 
-    private void Take(SimServer server, in ServerInput input)
+    private void Take(SimServer server, in ServerInput input) => Take(server, new ReadOnlySpan<ServerInput>(in input));
+
+    /// <summary>Passes inputs to a server for one step, now or when it is no longer busy.</summary>
+    internal void Take(SimServer server, ReadOnlySpan<ServerInput> inputs)
     {
         if (!server.IsUp)
         {
@@ -191,11 +197,15 @@ public sealed partial class SimWorld
 
         if (server.BusyUntil <= Timeline.Now && server.InboxCount == 0)
         {
-            Step(server, new ReadOnlySpan<ServerInput>(in input));
+            Step(server, inputs);
             return;
         }
 
-        server.Enqueue(input);
+        foreach (ref readonly ServerInput input in inputs)
+        {
+            server.Enqueue(input);
+        }
+
         ScheduleResume(server);
     }
 

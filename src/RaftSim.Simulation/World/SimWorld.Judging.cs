@@ -216,9 +216,6 @@ public sealed partial class SimWorld
             && asked.DisturbedAt + bound < Timeline.Now && asked.Impairments == 0 && !IsApplying(server);
     }
 
-    /// <summary>Whether a session was used that could have expired.</summary>
-    internal bool HasUsedSession { get; set; }
-
     private SortedDictionary<string, bool> Judged()
     {
         SortedDictionary<string, bool> judged = new(StringComparer.Ordinal)
@@ -231,8 +228,8 @@ public sealed partial class SimWorld
             ["all-follow"] = _livenessBefore is { HasJudgedFollowers: true },
             ["leaders-stay"] = _livenessBefore is { HasJudgedLeaders: true },
             ["same-state"] = _hasComparedStates,
-            ["sessions-last"] = HasUsedSession,
         };
+        Callers.Report(judged);
         if (Answers is not null && HasOwnCommands)
         {
             judged[SameAnswers.Name] = Answers.HasJudged;
@@ -311,6 +308,7 @@ public sealed partial class SimWorld
             request.Reply = reply;
             request.AnsweredAt = world.Now;
             server.Open.Remove(request);
+            world.Callers.Hosts[server.Number].Answer(request, reply);
             world._answered++;
             world._acknowledged += reply is CommandReply ? 1 : 0;
             world._hash.Add(requestId);

@@ -56,6 +56,7 @@ public sealed partial class SimWorld
             server,
             new SessionMachine(machine),
             Draw.Of(Seed, Concern.Apply).At(server.Number).At(server.Incarnation));
+        Callers.Hosts[server.Number] = new SimHost(this, server);
         server.Log = new ReplicaLog(_prefixes);
         server.IsObserved = false;
         Record?.Became(server.Number, LaneState.Starting);
@@ -198,7 +199,7 @@ public sealed partial class SimWorld
             asked.ReturnsAfterStop = false;
             asked.Stopped += stopped;
             Say(asked, "is asked to stop");
-            Take(asked, ServerInput.StopRequested());
+            Callers.Hosts[asked.Number].Post(ServerInput.StopRequested());
         }
     });
 
@@ -250,6 +251,7 @@ public sealed partial class SimWorld
         }
 
         server.Open.Clear();
+        Callers.Hosts[server.Number].Close();
         ScheduleRefusals(server);
         foreach (IChecker checker in ListenersTo(server).All)
         {

@@ -16,7 +16,9 @@ public sealed partial class SimWorld
     /// <summary>
     /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down.
     /// </summary>
-    public SimRequest Request(int server, ServerRequest request)
+    public SimRequest Request(int server, ServerRequest request) => Ask(server, request, mayGather: false, answered: null);
+
+    private SimRequest Ask(int server, ServerRequest request, bool mayGather, Action<ServerReply>? answered)
     {
         ArgumentNullException.ThrowIfNull(request);
         SimServer asked = ServerOf(server);
@@ -25,7 +27,7 @@ public sealed partial class SimWorld
             throw new InvalidOperationException($"server {server} is down");
         }
 
-        SimRequest made = new((ulong)_requests.Count, server, asked.Incarnation, request, Now);
+        SimRequest made = new((ulong)_requests.Count, server, asked.Incarnation, request, Now) { Answered = answered };
         _requests.Add(made);
         Record?.Asked(made);
         asked.Open.Add(made);
@@ -43,7 +45,7 @@ public sealed partial class SimWorld
                 check(server, request);
             }
 
-            Take(asked, ServerInput.Requested(made.Id, request));
+            Callers.Hosts[asked.Number].Call(made, mayGather);
         });
         return made;
     }
@@ -53,6 +55,9 @@ public sealed partial class SimWorld
 
     /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
     public int Restores => Answers?.Restores ?? 0;
+
+    /// <summary>The clock and the timers of callers.</summary>
+    internal SimCallers Callers => field ??= new SimCallers(Timeline);
 
     /// <summary>Whether the workload makes commands for a state machine that the user supplies.</summary>
     internal bool HasOwnCommands => Words is not null;
@@ -73,13 +78,23 @@ public sealed partial class SimWorld
     /// <summary>
     /// Sends a request to a server that is up. If the workload makes commands or queries, one of those replaces the
     /// given one. It depends only on the bytes of the given one, so that a repeated request stays a repeated request.
-    /// Faults and checkers need their commands in the log, so only callers of the workload send malformed ones.
     /// </summary>
-    internal SimRequest Call(int server, ServerRequest request, bool mayBeMalformed = false)
+    internal SimRequest Call(int server, ServerRequest request) =>
+        Request(server, Translate(server, request, mayBeMalformed: false));
+
+    /// <summary>
+    /// The same for callers of the workload. Only their requests may be malformed or wait for a batch, because faults and
+    /// checkers need theirs in the log. If the server is down, the caller learns that, and the result is <see langword="null"/>.
+    /// </summary>
+    internal SimRequest? CallAsProgram(int server, ServerRequest request, Action<ServerReply>? answered = null)
     {
-        ServerRequest asked = request;
-        Watched(() => asked = AsFromNewCode(ServerOf(server), InWordsOfWorkload(request, mayBeMalformed)));
-        return Request(server, asked);
+        if (IsUp(server))
+        {
+            return Ask(server, Translate(server, request, mayBeMalformed: true), _work.HasCrowds, answered);
+        }
+
+        Callers.After(Duration.Zero, () => answered?.Invoke(HostReplies.Unavailable($"server {server} is down")));
+        return null;
     }
 
     /// <summary>Creates the callers of <see cref="Workload.Caller"/>, if there are any.</summary>
@@ -124,6 +139,13 @@ public sealed partial class SimWorld
 
     /// <summary>Returns the workload's query for a number; <see langword="null"/> if it makes no queries.</summary>
     internal byte[]? MakeQuery(ulong number) => Words!.Query is { } query ? Make(query, "query", number) : null;
+
+    private ServerRequest Translate(int server, ServerRequest request, bool mayBeMalformed)
+    {
+        ServerRequest asked = request;
+        Watched(() => asked = AsFromNewCode(ServerOf(server), InWordsOfWorkload(request, mayBeMalformed)));
+        return asked;
+    }
 
     private ServerRequest InWordsOfWorkload(ServerRequest request, bool mayBeMalformed) => Words is null
         ? request

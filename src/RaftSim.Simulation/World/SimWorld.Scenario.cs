@@ -47,6 +47,7 @@ public sealed partial class SimWorld
     internal void Sleep(Duration span)
     {
         Timeline.Postpone(span.Nanos, except: SimEventKind.FaultEnd);
+        Callers.Slept += span;
         foreach (SimServer server in _servers)
         {
             server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };

@@ -92,6 +92,7 @@ public sealed partial class SimWorld
                 ? 100 << draw.Below(SwarmKey.Sessions, 3)
                 : 0,
             SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
+            HasCrowds = Has(SwarmTraits.Pace),
         };
         options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
         options = Has(SwarmTraits.Jitter) ? options : Even(options);

@@ -16,7 +16,10 @@ public enum SwarmTraits
     /// <summary>The distance between servers; by default that of <see cref="LinkOptions.Calm"/>.</summary>
     Distance = 1 << 1,
 
-    /// <summary>The time that steps, syncs and batches of commands take; by default none, up to 1 ms, and 50 µs.</summary>
+    /// <summary>
+    /// The time that steps, syncs and batches of commands take; by default none, up to 1 ms, and 50 µs. By default callers do not
+    /// come in crowds, either, and no request waits for a batch.
+    /// </summary>
     Pace = 1 << 2,
 
     /// <summary>Drift and skew; by default clocks are exact, and leases rely on that.</summary>

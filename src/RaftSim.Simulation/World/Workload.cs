@@ -33,6 +33,9 @@ public sealed record Workload
     /// <summary>Whether it keeps asking for something to be written.</summary>
     internal bool Writes => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
 
+    /// <summary>Whether callers sometimes come in crowds, and their requests gather in batches and shared reads.</summary>
+    internal bool HasCrowds { get; init; }
+
     /// <summary>Time between two requests, on average; 0 for no requests. Default 50 ms.</summary>
     public Duration Gap { get; init; } = Duration.Milliseconds(50);
 
@@ -86,6 +89,7 @@ public sealed record Workload
             ReadsPerMille = ReadsPerMille == usual.ReadsPerMille ? other.ReadsPerMille : ReadsPerMille,
             SessionsPerMille = SessionsPerMille == usual.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
             SessionClients = SessionClients == usual.SessionClients ? other.SessionClients : SessionClients,
+            HasCrowds = other.HasCrowds,
         };
     }
 }
@@ -96,7 +100,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _easyGap = Duration.Milliseconds(160);
 
-    // The part of a request's draw that belongs to the client with a session.
+    // The part of a request's draw that belongs to the client with a session, or to the caller of a shared read.
     private const int ClientPart = 0;
     private const int ReaderPart = 1;
     private const int CallerPart = 2;
@@ -106,6 +110,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         .Select(_ => new SessionClient(world))
         .ToArray();
 
+    private readonly Crowds _crowds = new(world.Seed, workload.HasCrowds);
+    private readonly Lookup<ServerRequest, SharedReaders> _questions = new();
     private readonly WatchClient[] _readers = [new(world), new(world)];
     private ISimCaller? _caller;
     private ulong _count;
@@ -124,7 +130,11 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     /// <summary>Callers ask for little from now on.</summary>
     public void Ease() => _gap = _gap < _easyGap ? _easyGap : _gap;
 
-    public void Stop() => _isStopped = true;
+    public void Stop()
+    {
+        _isStopped = world.Callers.HaveStopped = true;
+        Array.ForEach(_clients, static client => client.Leave());
+    }
 
     /// <summary>Lets the callers check what must happen after the faults.</summary>
     public void Finish() => world.AsCaller(() => _caller?.Finish(world));
@@ -137,8 +147,9 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         }
 
         Draw draw = _draw.At(_count);
-        int? chosen = Choose(draw);
-        if (world.Stage?.Teller is { } teller && !draw.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        Draw kind = _crowds.KindOf(_count) ?? draw;
+        int? chosen = Choose(_crowds.Of(_count) ?? draw);
+        if (world.Stage?.Teller is { } teller && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
         {
             teller.WriteSent(chosen);
         }
@@ -149,13 +160,13 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
             {
                 ActAs(caller, server, draw);
             }
-            else if (draw.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
+            else if (kind.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
             {
-                _clients[draw.Below(WorkloadKey.Client, _clients.Length)].Act(draw.At(ClientPart), server, () => Payload(draw));
+                _clients[kind.Below(WorkloadKey.Client, _clients.Length)].Act(draw.At(ClientPart), server, () => Payload(draw));
             }
             else
             {
-                world.Call(server, Make(draw), mayBeMalformed: true);
+                Call(server, Make(kind, draw), draw);
             }
 
             if (world.Watches is { HasEvents: true } && world.IsUp(server))
@@ -169,14 +180,30 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         Schedule();
     }
 
+    private void Call(int server, ServerRequest request, Draw draw)
+    {
+        if (!workload.HasCrowds || request is ProposeRequest or QueryRequest)
+        {
+            world.CallAsProgram(server, request);
+            return;
+        }
+
+        if (!_questions.TryFind(request, out SharedReaders readers))
+        {
+            _questions[request] = readers = new SharedReaders(world, request);
+        }
+
+        readers.Read(draw.At(ClientPart), server);
+    }
+
     private void ActAs(ISimCaller caller, int server, Draw draw) =>
         world.AsCaller(() => caller.Act(world, server, new Prng(draw.At(CallerPart).Key)));
 
     private void Schedule()
     {
         _count++;
-        world.Timeline.Schedule(
-            world.Timeline.Now + _draw.At(_count).Around(WorkloadKey.Gap, _gap).Nanos, SimEventKind.Workload);
+        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _crowds.GapBefore(_count, _gap));
+        world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
     }
 
     // The first that is up from a random one on; null when all are down.
@@ -195,14 +222,14 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         return null;
     }
 
-    private ServerRequest Make(Draw draw)
+    private ServerRequest Make(Draw kind, Draw draw)
     {
-        if (draw.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        if (kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
         {
-            bool stale = draw.PerMille(WorkloadKey.IsStale, 300);
+            bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
             byte[] question = new byte[sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(question, _count);
-            return draw.Below(WorkloadKey.Read, 6) switch
+            return kind.Below(WorkloadKey.Read, 6) switch
             {
                 0 => new GetRaftConfigurationRequest(stale),
                 1 => new GetAutopilotConfigRequest(stale),

@@ -15,6 +15,7 @@ public sealed class EveryCheckerTests
     {
         ["all-follow"] = typeof(LivenessUnderFaultsTests),
         ["autopilot-safety"] = typeof(AutopilotCheckerTests),
+        ["batches"] = typeof(CallingCheckerTests),
         ["callers-answered"] = typeof(CallersAnsweredTests),
         ["checksums"] = typeof(ChecksumTests),
         ["command-order"] = typeof(ClusterTimeTests),
@@ -60,8 +61,10 @@ public sealed class EveryCheckerTests
         ["same-skips"] = typeof(FatalCommandTests),
         ["same-state"] = typeof(BrokenWorldTests),
         ["scenario"] = typeof(SimScenarioTests),
+        ["session-calls"] = typeof(CallingCheckerTests),
         ["sessions-last"] = typeof(PlantedDefectTests),
         ["settings-history"] = typeof(SettingsHistoryTests),
+        ["shared-reads"] = typeof(CallingCheckerTests),
         ["state-machine-safety"] = typeof(CommandCheckerTests),
         ["state-on-disk"] = typeof(StateOnDiskTests),
         ["time-passes"] = typeof(PlantedDefectTests),

@@ -1,0 +1,55 @@
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// A program that uses one client session after another. It calls commands, gives some of them up, and now and then renews or
+/// closes its session, or lets it expire. All of this depends only on the draws.
+/// </summary>
+internal sealed class SessionClient(SimWorld world)
+{
+    private SimSession? _session;
+
+    /// <summary>Takes a turn. A new session asks <paramref name="server"/> first.</summary>
+    public void Act(Draw draw, int server, Func<byte[]> payload)
+    {
+        if (_session is null or { IsOver: true })
+        {
+            _session = new SimSession(world, draw.At(0), server);
+            _session.Open();
+            return;
+        }
+
+        if (!_session.IsOpen)
+        {
+            return;
+        }
+
+        int act = draw.Below(ClientKey.Act, 64);
+        if (act == 0)
+        {
+            _session.Close();
+            _session = null;
+        }
+        else if (_session.IsCrowded || (act < 5 && _session.Calls > 0))
+        {
+            _session.Abandon(draw.Below(ClientKey.Call, _session.Calls));
+        }
+        else if (act >= 61)
+        {
+            _session.Keep();
+        }
+        else
+        {
+            _session.Propose(payload());
+        }
+    }
+
+    /// <summary>Gives up the session and all its calls, without closing it.</summary>
+    public void Leave() => _session?.Leave();
+
+    // The keys of one act.
+    private static class ClientKey
+    {
+        public const ushort Act = 1;
+        public const ushort Call = 2;
+    }
+}

@@ -1,0 +1,66 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Carries the attempts of a session to servers, as a connection of gRPC does. It loses replies, breaks while a request is under
+/// way, delivers requests after their caller has moved on, and meets servers that do not know the caller's token yet.
+/// </summary>
+internal sealed class SessionLink(SimWorld world, Draw draws)
+{
+    private static readonly ErrorReply _broken = new(ServerErrorKind.OutcomeUnknown, "the connection broke");
+    private static readonly ErrorReply _denied =
+        new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
+
+    private readonly int _denialsPerMille = draws.PerMille(LinkKey.HasNewToken, 150) ? 600 : 0;
+    private ulong _count;
+
+    /// <summary>Sends a request, and later passes on one reply. Returns the request if it has reached a server.</summary>
+    public SimRequest? Send(int server, ServerRequest request, Action<ServerReply> answered)
+    {
+        Draw draw = draws.At(_count++);
+        Duration delay = draw.Around(LinkKey.Delay, Duration.Milliseconds(1L << draw.Below(LinkKey.Scale, 10)));
+        if (draw.PerMille(LinkKey.IsDenied, _denialsPerMille))
+        {
+            world.Callers.After(Duration.Zero, () => answered(_denied));
+            return null;
+        }
+
+        switch (draw.Below(LinkKey.Fate, 16))
+        {
+            case 0:
+                // The reply is lost.
+                return world.CallAsProgram(server, request, _ => answered(_broken));
+            case 1:
+                // The request is late.
+                world.Callers.After(delay, () => Deliver(server, request));
+                world.Callers.After(Duration.Zero, () => answered(_broken));
+                return null;
+            case 2 or 3:
+                // The next attempt runs beside this one.
+                world.Callers.After(Duration.Zero, () => answered(_broken));
+                return world.CallAsProgram(server, request);
+            default:
+                return world.CallAsProgram(server, request, answered);
+        }
+    }
+
+    // After the faults, the checks need a cluster without callers.
+    private void Deliver(int server, ServerRequest request)
+    {
+        if (!world.Callers.HaveStopped)
+        {
+            world.CallAsProgram(server, request);
+        }
+    }
+
+    // The keys of a link, and of its attempts.
+    private static class LinkKey
+    {
+        public const ushort HasNewToken = 1;
+        public const ushort IsDenied = 2;
+        public const ushort Fate = 3;
+        public const ushort Scale = 4;
+        public const ushort Delay = 5;
+    }
+}

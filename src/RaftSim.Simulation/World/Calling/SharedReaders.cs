@@ -1,0 +1,105 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// The callers of the HTTP API that ask one question. They share requests as <see cref="ReadRounds{TServer, TRound}"/> decides,
+/// and some give up. They belong to one program with all servers, so that callers of different servers meet, too.
+/// </summary>
+internal sealed class SharedReaders(SimWorld world, ServerRequest question)
+{
+    private static readonly Duration _givesUpAfter = Duration.Milliseconds(2);
+
+    private readonly ReadRounds<SimServer, Round> _rounds = new(static server => new Round(server));
+
+    /// <summary>Lets one more caller ask a server.</summary>
+    public void Read(Draw draw, int server)
+    {
+        Round round = _rounds.Join(world.At(server), out bool isFirst);
+        round.Checker.Joined(server);
+        if (isFirst)
+        {
+            Send(round, draw);
+        }
+        else
+        {
+            world.Callers.HasSharedRead = true;
+            world.Callers.After(SharedReads.WaitMax + new Duration(1), round.Checker.Waited);
+        }
+
+        if (draw.PerMille(ReaderKey.GivesUp, 200))
+        {
+            world.Callers.After(draw.Around(ReaderKey.GivesUpAfter, _givesUpAfter), () => Leave(round));
+        }
+    }
+
+    private void Send(Round round, Draw draw)
+    {
+        round.Checker.Sent();
+        round.Draw = draw;
+        world.Callers.After(ReadLimits.Patience, () => Pass(round));
+
+        // Checkers identify a request by its object.
+        round.Request = world.CallAsProgram(round.Server.Number, question with { }, _ =>
+        {
+            round.IsAnswered = true;
+            Pass(round);
+        });
+    }
+
+    private void Leave(Round round)
+    {
+        if (round.IsAnswered)
+        {
+            return;
+        }
+
+        bool cancels = _rounds.Leave(round);
+        round.Checker.Left(cancels);
+        if (cancels && round.Request is { } request)
+        {
+            world.Callers.Hosts[request.Server].End(request);
+            Pass(round);
+        }
+    }
+
+    // Lets the next round follow one that has ended or takes too long.
+    private void Pass(Round round)
+    {
+        if (round.IsPassed)
+        {
+            return;
+        }
+
+        round.IsPassed = true;
+        world.Callers.After(round.Draw.Between(ReaderKey.Gathering, Duration.Zero, ReadLimits.GatherMax), () =>
+        {
+            if (_rounds.Next() is { } next)
+            {
+                Send(next, round.Draw.At(0));
+            }
+        });
+    }
+
+    private sealed class Round(SimServer server) : ReadRound<SimServer>(server)
+    {
+        public SharedReads Checker { get; } = new(server.Number);
+
+        public Draw Draw { get; set; }
+
+        public SimRequest? Request { get; set; }
+
+        public bool IsAnswered { get; set; }
+
+        public bool IsPassed { get; set; }
+    }
+
+    // The keys of one caller, and of the round that it sends.
+    private static class ReaderKey
+    {
+        public const ushort GivesUp = 1;
+        public const ushort GivesUpAfter = 2;
+        public const ushort Gathering = 3;
+    }
+}

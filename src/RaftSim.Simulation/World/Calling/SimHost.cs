@@ -1,0 +1,221 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Passes the requests of callers to one incarnation of a server, as <c>ServerHost</c> does. <see cref="OpenCalls{TCaller}"/> and
+/// <see cref="InputQueue"/> decide; this class replaces the thread pool and the server's sleeping thread with events.
+/// </summary>
+internal sealed class SimHost
+{
+    private const string StopReason = "the server has stopped";
+
+    private static readonly Duration _poolDelay = Duration.Microseconds(60);
+    private static readonly Duration _starvedPoolDelay = Duration.Milliseconds(4);
+
+    private readonly SimWorld _world;
+    private readonly SimServer _server;
+    private readonly Draw _draw;
+    private readonly InputQueue _inputs = new();
+    private readonly OpenCalls<SimRequest> _calls;
+    private readonly Batches _checker;
+    private MonoTime _sleepsUntil = MonoTime.Never;
+    private ulong _draws;
+    private bool _isPoolBusy;
+    private bool _isBatchScheduled;
+    private bool _areQueriesScheduled;
+    private bool _isClosed;
+
+    public SimHost(SimWorld world, SimServer server)
+    {
+        (_world, _server) = (world, server);
+        _draw = Draw.Of(world.Seed, Concern.Host).At(server.Number).At(server.Incarnation);
+
+        // A batch of the real size would seldom be full.
+        int fullBatch = 2 << _draw.Below(HostKey.FullBatch, 4);
+        _calls = new(fullBatch, () => _isPoolBusy);
+        _checker = new Batches(server.Number, fullBatch);
+    }
+
+    private MonoTime Now => _world.Callers.Now;
+
+    /// <summary>Accepts a request. Unless it may gather with others, the server receives it at once.</summary>
+    public void Call(SimRequest call, bool mayGather)
+    {
+        _isPoolBusy = mayGather && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
+        _checker.Called(call, mayGather, _isPoolBusy, Now);
+        CallRoute route = _calls.RouteOf(call.Request, mayGather);
+        _calls.Add(call.Id, call.Request, call);
+        _world.Callers.HasBatched |= route is CallRoute.Held or CallRoute.Deferred;
+        switch (route)
+        {
+            case CallRoute.Held:
+                Hold(call);
+                break;
+            case CallRoute.Deferred:
+                Defer(call);
+                break;
+            default:
+                Post(ServerInput.Requested(call.Id, call.Request));
+                break;
+        }
+
+        _checker.Returned();
+        ScheduleBatchIfDue();
+    }
+
+    /// <summary>Passes an input to the server at once.</summary>
+    public void Post(in ServerInput input)
+    {
+        _inputs.Post(input);
+        RunRound();
+    }
+
+    /// <summary>Passes the reply of the server to the caller, if that still waits.</summary>
+    public void Answer(SimRequest request, ServerReply reply) => Tell(End(request), reply);
+
+    /// <summary>Ends the wait of a caller, and returns it; null if it no longer waits. The request goes on.</summary>
+    public SimRequest? End(SimRequest request)
+    {
+        SimRequest? caller = _calls.Remove(request.Id);
+        _checker.Ended(request, caller);
+        ScheduleBatchIfDue();
+        return caller;
+    }
+
+    /// <summary>Answers all callers, because the server has stopped. Requests that still wait are lost.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        (SimRequest Caller, ErrorReply Reply)[] replies = _calls.RemoveAll(StopReason);
+        _checker.Stopped(replies);
+        foreach ((SimRequest caller, ErrorReply reply) in replies)
+        {
+            Tell(caller, reply);
+        }
+    }
+
+    // The server may be in the middle of a step, so the caller continues after it.
+    private void Tell(SimRequest? caller, ServerReply reply)
+    {
+        if (caller?.Answered is { } answered)
+        {
+            _world.Callers.After(Duration.Zero, () => answered(reply));
+        }
+    }
+
+    private void Hold(SimRequest call)
+    {
+        if (_inputs.Hold(call.Id, call.Request))
+        {
+            _inputs.LimitHold(Now, InputQueue.HoldMax);
+            Wake();
+        }
+    }
+
+    private void Defer(SimRequest call)
+    {
+        if (_inputs.Defer(ServerInput.Requested(call.Id, call.Request)) && _inputs.LimitDeferral(Now, InputQueue.HoldMax))
+        {
+            Wake();
+        }
+
+        if (!_areQueriesScheduled)
+        {
+            _areQueriesScheduled = true;
+            OnPool(() =>
+            {
+                _areQueriesScheduled = false;
+                _inputs.EndDeferral();
+                RunRoundIfDue();
+            });
+        }
+    }
+
+    private void ScheduleBatchIfDue()
+    {
+        if (_isClosed || _isBatchScheduled)
+        {
+            return;
+        }
+
+        if (_calls.IsBatchDue(_inputs.HeldCount))
+        {
+            _isBatchScheduled = true;
+            OnPool(HandleBatch);
+        }
+        else if (!_areQueriesScheduled)
+        {
+            _checker.Rests();
+        }
+    }
+
+    private void HandleBatch()
+    {
+        _isBatchScheduled = false;
+        if (_calls.IsBatchDue(_inputs.HeldCount))
+        {
+            _inputs.Release();
+            RunRoundIfDue();
+        }
+    }
+
+    // The server's own thread enforces the time limits.
+    private void Wake()
+    {
+        _sleepsUntil = _sleepsUntil > Now ? _sleepsUntil : MonoTime.Never;
+        MonoTime limit = _inputs.Expire(Now);
+        if (limit < _sleepsUntil)
+        {
+            _sleepsUntil = limit;
+            After(limit - Now, Wake);
+        }
+
+        RunRoundIfDue();
+    }
+
+    private void OnPool(Action work)
+    {
+        Draw draw = _draw.At(_draws++);
+        After(draw.Around(HostKey.PoolDelay, draw.PerMille(HostKey.IsPoolStarved, 100) ? _starvedPoolDelay : _poolDelay), work);
+    }
+
+    private void After(Duration span, Action work) => _world.Callers.After(span, () =>
+    {
+        if (!_isClosed)
+        {
+            work();
+            ScheduleBatchIfDue();
+        }
+    });
+
+    private void RunRoundIfDue()
+    {
+        if (_inputs.IsRoundDue)
+        {
+            RunRound();
+        }
+    }
+
+    private void RunRound()
+    {
+        ReadOnlySpan<ServerInput> inputs = _inputs.Take();
+        foreach (ref readonly ServerInput input in inputs)
+        {
+            _checker.Received(input, Now);
+        }
+
+        _world.Take(_server, inputs);
+        _inputs.Forget();
+    }
+
+    // The keys of a host, and of its calls and work items.
+    private static class HostKey
+    {
+        public const ushort FullBatch = 1;
+        public const ushort IsPoolBusy = 2;
+        public const ushort IsPoolStarved = 3;
+        public const ushort PoolDelay = 4;
+    }
+}

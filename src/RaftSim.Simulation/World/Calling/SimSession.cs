@@ -1,0 +1,247 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Runs one client session, as <c>ClientSession</c> does. <see cref="SessionCalls"/> decides; this class replaces tasks and
+/// timers with events, and shows every step to the checkers.
+/// </summary>
+internal sealed class SimSession
+{
+    private readonly SimWorld _world;
+    private readonly int _firstServer;
+    private readonly int _window;
+    private readonly Duration _repeatFor;
+    private readonly bool _keepsAlive;
+    private readonly SessionCalls _session;
+    private readonly SessionLink _link;
+    private readonly SessionNumbering _numbering;
+    private readonly SessionsLast _lasts;
+    private readonly List<Call> _calls = [];
+    private LogIndex _id;
+    private int _failures;
+
+    public SimSession(SimWorld world, Draw draw, int firstServer)
+    {
+        (_world, _firstServer) = (world, firstServer);
+        Duration lifetime = Duration.Seconds(1 << draw.Below(SessionKey.Lifetime, 5));
+
+        // A window of the real size would seldom be full.
+        _window = 1 << draw.Below(SessionKey.Window, 4);
+        _repeatFor = Duration.Milliseconds(RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)]);
+        _keepsAlive = draw.PerMille(SessionKey.KeepsAlive, 300);
+        _session = new SessionCalls(world.ServerCount, lifetime, _repeatFor, _window);
+        _link = new SessionLink(world, draw.At(0));
+        _numbering = new SessionNumbering(_window);
+        _lasts = new SessionsLast(lifetime, world.Options.DriftPpmMax);
+    }
+
+    /// <summary>Whether a server has opened the session.</summary>
+    public bool IsOpen => _id > LogIndex.Zero;
+
+    /// <summary>Whether the session could not be opened, has expired, or was given up.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>The number of calls without a reply.</summary>
+    public int Calls => _calls.Count;
+
+    /// <summary>Whether enough commands wait for their turn.</summary>
+    public bool IsCrowded => Calls > _window + 2;
+
+    // The first two pauses end exactly after 60 ms.
+    private static ReadOnlySpan<int> RepeatMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
+
+    private MonoTime Now => _world.Callers.Now;
+
+    /// <summary>Begins to open the session.</summary>
+    public void Open() => Attempt(Begin(_session.Open(Now)));
+
+    /// <summary>Begins to renew the session.</summary>
+    public void Keep() => Attempt(Begin(_session.Keep(Now)));
+
+    /// <summary>Calls a command.</summary>
+    public void Propose(byte[] payload)
+    {
+        Call call = Begin(_session.Propose(payload, Now));
+        call.Payload = payload;
+        _numbering.Called(call.Checker);
+        if (!call.State.IsWaiting)
+        {
+            Attempt(call);
+        }
+        else if (_session.Patience is { } patience)
+        {
+            After(patience, call, () => Refuse(call));
+        }
+
+        _numbering.Rests();
+    }
+
+    /// <summary>Gives up one of the <see cref="Calls"/>.</summary>
+    public void Abandon(int position) => End(_calls[position]);
+
+    /// <summary>Gives up all calls, the latest first, so that no waiting one gets its turn.</summary>
+    public void Leave()
+    {
+        IsOver = true;
+        while (_calls.Count > 0)
+        {
+            End(_calls[^1]);
+        }
+    }
+
+    /// <summary>Gives up all calls, and closes the session.</summary>
+    public void Close()
+    {
+        Leave();
+        Attempt(Begin(_session.Close(Now)));
+    }
+
+    private Call Begin(SessionCall state)
+    {
+        Call call = new(state, new SessionAttempts(_world.ServerCount, _repeatFor, Now));
+        _calls.Add(call);
+        return call;
+    }
+
+    private void Attempt(Call call)
+    {
+        MonoTime askedAt = Now;
+        ServerRequest request = _session.Attempt(call.State, askedAt);
+        call.Checker.Sent(request, call.State.Server, isAlone: _failures == call.FailuresBefore + 1, askedAt);
+        call.FailuresBefore = _failures;
+        if (request is KeepSessionRequest keep)
+        {
+            _numbering.Sent(_id, keep);
+        }
+        else if (call.Payload is { } payload)
+        {
+            ProposeRequest? propose = request as ProposeRequest;
+            _numbering.Sent(call.Checker, _id, propose?.Payload.Span.SequenceEqual(payload) == true ? propose.Session : null);
+        }
+
+        call.Sent = _link.Send((_firstServer + call.State.Server) % _world.ServerCount, request, reply =>
+        {
+            if (!call.IsOver)
+            {
+                Answer(call, reply, askedAt);
+            }
+        });
+    }
+
+    private void Answer(Call call, ServerReply reply, MonoTime askedAt)
+    {
+        ServerReply? final = _session.Answer(call.State, reply, Now);
+        call.Checker.Answered(reply, final, Now);
+        _lasts.Answered(reply, askedAt, Now);
+        _failures += reply is ErrorReply ? 1 : 0;
+        _world.Callers.HasUsedSession |= reply is CommandReply or DoneReply;
+        _id = reply is SessionReply opened ? opened.Session : _id;
+        if (final is null)
+        {
+            After(call.State.Pause, call, () => Attempt(call));
+        }
+        else if (!IsOpen || final is ErrorReply { Kind: ServerErrorKind.SessionGone })
+        {
+            Leave();
+        }
+        else
+        {
+            if (final is ErrorReply && call.State.Request is KeepSessionRequest)
+            {
+                _lasts.RenewalFailed(Now);
+            }
+
+            call.Renews |= final is SessionReply && _keepsAlive;
+            End(call);
+        }
+    }
+
+    private void Refuse(Call call)
+    {
+        if (call.State.IsWaiting)
+        {
+            call.Checker.Refused(_session.NoTurn, Now);
+            End(call);
+        }
+    }
+
+    private void End(Call call)
+    {
+        call.IsOver = true;
+        _calls.Remove(call);
+        _numbering.Ended(call.Checker);
+        if (call.Sent is { IsOver: false } sent)
+        {
+            _world.Callers.Hosts[sent.Server].End(sent);
+        }
+
+        foreach (SessionCall admitted in _session.End(call.State))
+        {
+            Attempt(_calls.Single(waiting => waiting.State == admitted));
+        }
+
+        _numbering.Rests();
+        if (call.Renews)
+        {
+            KeepAlive();
+        }
+    }
+
+    private void KeepAlive()
+    {
+        if (IsOver)
+        {
+            return;
+        }
+
+        _lasts.Planned(_session.KeepAt);
+        if (_session.KeepAt > Now)
+        {
+            _world.Callers.After(_session.KeepAt - Now, KeepAlive);
+            return;
+        }
+
+        Call call = Begin(_session.Keep(Now));
+        call.Renews = true;
+        Attempt(call);
+    }
+
+    // A session that is being closed has no client that could end it when the workload ends.
+    private void After(Duration span, Call call, Action action) => _world.Callers.After(span, () =>
+    {
+        if (!call.IsOver && !_world.Callers.HaveStopped)
+        {
+            action();
+        }
+    });
+
+    private sealed class Call(SessionCall state, SessionAttempts checker)
+    {
+        public SessionCall State { get; } = state;
+
+        public SessionAttempts Checker { get; } = checker;
+
+        public byte[]? Payload { get; set; }
+
+        public SimRequest? Sent { get; set; }
+
+        /// <summary>How many attempts of the session had failed when the last one of this call began.</summary>
+        public int FailuresBefore { get; set; }
+
+        /// <summary>Whether the next renewal is planned when this call ends.</summary>
+        public bool Renews { get; set; }
+
+        public bool IsOver { get; set; }
+    }
+
+    // The keys of one session.
+    private static class SessionKey
+    {
+        public const ushort Lifetime = 1;
+        public const ushort Window = 2;
+        public const ushort RepeatFor = 3;
+        public const ushort KeepsAlive = 4;
+    }
+}
