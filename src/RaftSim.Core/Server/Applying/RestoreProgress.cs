@@ -9,8 +9,9 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
 {
     // The verdict of this server's own state machine on a restore, after all its parts are written. A caller on another
     // server may hear the verdict of that server's state machine first, and then ask for the commit too early.
-    private (LogIndex Restore, LogIndex Index) _verifying;
-    private LogIndex _verified;
+    // A verdict is about a number of parts: it says nothing about a state to which more were written.
+    private ((LogIndex Restore, ulong Parts) State, LogIndex Index) _verifying;
+    private (LogIndex Restore, ulong Parts) _verified;
     private string? _problem;
 
     /// <summary>The restore that is under way; <see langword="null"/> for none.</summary>
@@ -33,10 +34,10 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     /// Whether the state machine has accepted the saved state. If not, <paramref name="refusal"/> is the reason, or
     /// <see langword="null"/> while the verdict is still to come.
     /// </summary>
-    public bool IsVerified(LogIndex restore, out ErrorReply? refusal)
+    public bool IsVerified(LogIndex restore, ulong parts, out ErrorReply? refusal)
     {
         refusal = null;
-        if (restore == _verified)
+        if ((restore, parts) == _verified)
         {
             return true;
         }
@@ -49,7 +50,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         {
             refusal = new ErrorReply(ServerErrorKind.Refused, _problem);
         }
-        else if (_verifying.Restore != restore)
+        else if (_verifying.State != (restore, parts))
         {
             // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
             refusal = Current!.Term < self.Raft.Term
@@ -65,7 +66,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     {
         if (command.Step.Verb == RestoreVerb.Verify)
         {
-            _verifying = (command.Step.Restore, index);
+            _verifying = ((command.Step.Restore, command.Step.Number), index);
             _problem = null;
         }
         else if (command.Step.Verb == RestoreVerb.Commit)
@@ -87,7 +88,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
             if (result.Index == _verifying.Index)
             {
                 bool isRefused = result.Outcome == ApplyOutcome.RestoreRefused;
-                _verified = isRefused ? _verified : _verifying.Restore;
+                _verified = isRefused ? _verified : _verifying.State;
                 _problem = isRefused ? Encoding.UTF8.GetString(result.Result.Span) : null;
             }
         }

@@ -37,7 +37,8 @@ internal sealed class RestoreSteps(
             return;
         }
 
-        if (request.Step.Verb == RestoreVerb.Commit && !restores.IsVerified(request.Step.Restore, out ErrorReply? refusal))
+        if (request.Step.Verb == RestoreVerb.Commit
+            && !restores.IsVerified(request.Step.Restore, request.Step.Number, out ErrorReply? refusal))
         {
             // The step that verifies may be among committed entries that wait to be handed out.
             if (refusal is not null && !self.Raft.IsHoldingCommitted)
