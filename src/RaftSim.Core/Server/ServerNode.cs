@@ -231,6 +231,9 @@ public sealed class ServerNode
     /// <summary>Lets the simulator start from a described state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;
 
+    /// <summary>Whether an operator's restore is under way, as far as this server has applied the log.</summary>
+    internal bool IsRestoring => _applier.Restores.Current is not null;
+
     /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
     internal AutopilotState? AutopilotStateAt(MonoTime now) => _leadership.Autopilot.StateAt(now);
 

@@ -246,6 +246,9 @@ public sealed record ServerOptions
     internal RaftOptions Raft { get; init; } =
         new() { Self = default, Codec = WireCodec.Configurations, Budget = new(16L << 20) };
 
+    /// <summary>Only the simulator changes these.</summary>
+    internal StateLimits StateLimits { get; init; } = new();
+
     /// <summary>Gets the number of each request and its identity in the log, so that the simulator can match them.</summary>
     internal Action<ulong, CommandId>? Accepted { get; init; }
 

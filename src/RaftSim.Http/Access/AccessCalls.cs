@@ -97,7 +97,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         AccessCopy copy = calls.Access.CopyOf(request.Server);
         return await copy.UpdateAsync(isStale, request.Context.RequestAborted).ConfigureAwait(false) is { } error
             ? Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(error))
-            : await answer(copy.Known).ConfigureAwait(false);
+            : await answer(copy.Latest.Known).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -128,9 +128,9 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
                 return Answer.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(failure));
             }
 
-            KnownAccess known = copy.Known;
-            Caller caller = calls.Access.Identify(context, known);
-            Found found = caller.Has(ApiRequest.NeededBy(context)) ? find(known, caller) : Denied;
+            RecordCopy<KnownAccess> latest = copy.Latest;
+            Caller caller = calls.Access.Identify(context, latest.Known);
+            Found found = caller.Has(ApiRequest.NeededBy(context)) ? find(latest.Known, caller) : Denied;
             if (found.Index is not { } index)
             {
                 return found.Answer();
@@ -144,7 +144,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
                 return found.Answer();
             }
 
-            await copy.WhenChangedAsync(known.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await copy.WhenChangedAsync(latest.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -76,14 +76,15 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 
         AccessCopy copy = CopyOf(server);
         await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
-        Caller caller = Identify(context, copy.Known);
-        if (isAllowed is null || (copy.IsComplete && !isChange && isAllowed(caller)))
+        RecordCopy<KnownAccess> own = copy.Latest;
+        Caller caller = Identify(context, own.Known);
+        if (isAllowed is null || own.IsEnough(isAllowed(caller), isChange))
         {
             return caller;
         }
 
         await copy.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
-        return copy.IsComplete ? Identify(context, copy.Known) : new(null, AccessRights.NotKnown);
+        return copy.Latest is { IsComplete: true } latest ? Identify(context, latest.Known) : new(null, AccessRights.NotKnown);
     }
 
     /// <summary>Returns the copy of a server's tokens and policies.</summary>
@@ -127,7 +128,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     /// <param name="context">The request.</param>
     /// <param name="reason">Why; <see langword="null"/> if it is because of the token.</param>
     public void LogDenial(HttpContext context, string? reason = null) =>
-        _log.Denied(context, reason ?? Identify(context, _copy?.Known ?? KnownAccess.None).Describe());
+        _log.Denied(context, reason ?? Identify(context, _copy?.Latest.Known ?? KnownAccess.None).Describe());
 
     private static Stored<StoredToken>? Find(string secret, AccessSettings settings, KnownAccess cluster)
     {

@@ -8,7 +8,7 @@ namespace RaftSim.Http.Access;
 /// <summary>
 /// The tokens and policies of a cluster after one entry. Neither a look-up nor a change goes through all of them.
 /// </summary>
-internal sealed record KnownAccess
+internal sealed record KnownAccess : IRecordView<KnownAccess>
 {
     private static readonly Comparer<Stored<StoredToken>> _byEnd = Comparer<Stored<StoredToken>>.Create(static (one, other) =>
         Nullable.Compare(one.What.ExpirationTime, other.What.ExpirationTime) is not 0 and var order
@@ -17,9 +17,6 @@ internal sealed record KnownAccess
 
     /// <summary>No tokens and no policies.</summary>
     public static KnownAccess None { get; } = new();
-
-    /// <summary>The index of the entry that last changed any record.</summary>
-    public LogIndex Index { get; private init; }
 
     /// <summary>The index of the entry that last wrote or deleted a token.</summary>
     public LogIndex TokenIndex { get; private init; }
@@ -51,27 +48,8 @@ internal sealed record KnownAccess
     /// </summary>
     public Stored<StoredToken>? Find(byte[] hash) => ByHash.GetValueOrDefault(Convert.ToHexString(hash));
 
-    /// <summary>Takes the reply to a request that named this index or an earlier one as known.</summary>
-    public KnownAccess With(RecordsReply reply)
-    {
-        if (reply.Records is null || reply.Index <= Index)
-        {
-            return this;
-        }
-
-        KnownAccess known = reply.Deleted?.Aggregate(this, static (rest, name) => rest.Without(name)) ?? None;
-        return reply.Records.Aggregate(known, static (all, one) => all.Without(one.Name).With(one)) with { Index = reply.Index };
-    }
-
-    private static ImmutableSortedDictionary<string, T> Empty<T>() =>
-        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
-
-    private static bool IsIn(string prefix, string name) => name.StartsWith(prefix, StringComparison.Ordinal);
-
-    private static LogIndex Later(LogIndex index, ClusterRecord record) =>
-        record.ModifyIndex > index ? record.ModifyIndex : index;
-
-    private KnownAccess With(ClusterRecord record)
+    /// <inheritdoc/>
+    public KnownAccess With(ClusterRecord record)
     {
         if (IsIn(TokenPrefix, record.Name))
         {
@@ -105,7 +83,8 @@ internal sealed record KnownAccess
         };
     }
 
-    private KnownAccess Without(string name)
+    /// <inheritdoc/>
+    public KnownAccess Without(string name)
     {
         if (IsIn(PolicyPrefix, name))
         {
@@ -122,4 +101,12 @@ internal sealed record KnownAccess
             }
             : this;
     }
+
+    private static ImmutableSortedDictionary<string, T> Empty<T>() =>
+        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+
+    private static bool IsIn(string prefix, string name) => name.StartsWith(prefix, StringComparison.Ordinal);
+
+    private static LogIndex Later(LogIndex index, ClusterRecord record) =>
+        record.ModifyIndex > index ? record.ModifyIndex : index;
 }

@@ -117,16 +117,20 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
             case (QueryRequest query, QueryReply reply):
                 Answered(observation, query, reply);
                 break;
-            case (SaveSnapshotRequest save, SavedPartReply reply):
-                Saved(observation, save, reply);
-                break;
-            case (RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit } restore, _):
-                RequireTrue(observation, restore.Step.Restore);
-                break;
             case (OpenSessionRequest, SessionReply reply):
                 Opened(observation, reply.Session);
                 break;
         }
+    }
+
+    /// <summary>Returns whether bytes are the state of a <see cref="TallyMachine"/> after an applied index.</summary>
+    public bool IsStateAt(LogIndex index, ReadOnlySpan<byte> state)
+    {
+        // The state repeats the answer to the last command.
+        const int answerBytes = 2 * sizeof(ulong);
+        FollowRestores(index);
+        return state.Length == TallyMachine.StateBytes && state[answerBytes..].SequenceEqual(state[..^answerBytes])
+            && (AnswersMayDiffer || TraceHash.Of(state[..answerBytes], 0) == ResultAt(PlaceOf(index), answerBytes));
     }
 
     private void Answered(in ReplyObservation observation, ProposeRequest propose)
@@ -196,43 +200,6 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         }
 
         shown.Note(reply.Index);
-    }
-
-    // Checks that a saved snapshot contains the state at its index, like the result of a query.
-    private void Saved(in ReplyObservation observation, SaveSnapshotRequest save, SavedPartReply reply)
-    {
-        if (IsTally && reply is { Part: 0, IsLast: true })
-        {
-            FollowRestores(reply.Last.Index);
-            LogIndex place = PlaceOf(reply.Last.Index);
-            ReadOnlySpan<byte> answer = reply.Content.Span[^TallyMachine.StateBytes..][..(2 * sizeof(ulong))];
-            if (TraceHash.Of(answer, 0) != ResultAt(place, answer.Length))
-            {
-                throw new ViolationException(Name, $"server {observation.Server} saved a state other than that of index {place}, "
-                    + $"the last command up to {reply.Last.Index}");
-            }
-
-            HasJudged = true;
-        }
-
-        LogIndex floor = _calls[save];
-        if (!save.Stale && save.Save == 0 && reply.Last.Index < floor)
-        {
-            throw new ViolationException(Name, $"server {observation.Server} saved the state of index {reply.Last.Index}, but "
-                + $"{floor} was already visible before the request");
-        }
-    }
-
-    // A restore must be reported as done exactly when the log completes it.
-    private void RequireTrue(in ReplyObservation observation, LogIndex name)
-    {
-        bool isDone = observation.Reply is CommandReply;
-        bool isUnknown = observation.Reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
-        if (!isUnknown && isDone != history.Restores.Committed.Any(restored => restored.Name == name))
-        {
-            throw new ViolationException(Name, $"server {observation.Server} answered that restore {name} was "
-                + $"{(isDone ? "" : "not ")}done, but the log says otherwise");
-        }
     }
 
     // Applies the restores up to an index. From the index of a restore on, the state is the restored one.

@@ -13,7 +13,8 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class RestoreHistory
 {
     private readonly List<Restored> _committed = [];
-    private readonly ArrayBufferWriter<byte> _written = new();
+    private readonly List<Step> _steps = [];
+    private ArrayBufferWriter<byte> _written = new();
     private LogIndex _name;
     private Term _term;
     private ulong _parts;
@@ -21,18 +22,25 @@ internal sealed class RestoreHistory
     /// <summary>The completed restores, in order.</summary>
     public IReadOnlyList<Restored> Committed => _committed;
 
+    /// <summary>The steps that were in order, of all restores.</summary>
+    public IReadOnlyList<Step> Steps => _steps;
+
+    /// <summary>Returns the restore that an entry has completed, if any.</summary>
+    public Restored? CompletedAt(LogIndex index) => _committed.Find(restored => restored.Index == index);
+
+    /// <summary>Returns whether a restore may have been under way after an index.</summary>
+    public bool WasOpenAfter(LogIndex index) => _name != LogIndex.Zero || (_steps.Count > 0 && _steps[^1].Index > index);
+
     /// <summary>Handles the next step in the committed log. Returns the restore that the step completes, if any.</summary>
     public Restored? Follow(in LogEntry entry, RestoreCommand command)
     {
         RestoreStep step = command.Step;
         if (step.Verb == RestoreVerb.Begin)
         {
-            (_name, _term, _parts) = (entry.Index, entry.Term, 0);
-            _written.ResetWrittenCount();
-            return null;
+            (_name, _term, _parts, _written) = (entry.Index, entry.Term, 0, new());
         }
-
-        if (step.Restore != _name || entry.Term != _term || (step.Verb != RestoreVerb.Abandon && step.Number != _parts))
+        else if (_name == LogIndex.Zero || step.Restore != _name || entry.Term != _term
+            || (step.Verb != RestoreVerb.Abandon && step.Number != _parts))
         {
             return null;
         }
@@ -42,18 +50,26 @@ internal sealed class RestoreHistory
             case RestoreVerb.Write:
                 _written.Write(command.Payload.Span);
                 _parts++;
-                return null;
+                break;
             case RestoreVerb.Commit:
                 _committed.Add(new Restored(_name, entry.Index, _written.WrittenSpan.ToArray()));
                 _name = LogIndex.Zero;
-                return _committed[^1];
+                break;
             case RestoreVerb.Abandon:
                 _name = LogIndex.Zero;
-                return null;
-            default:
-                return null;
+                break;
         }
+
+        _steps.Add(new(entry.Index, entry.Term, command, _written.WrittenMemory));
+        return CompletedAt(entry.Index);
     }
+
+    /// <summary>A step that was in order.</summary>
+    /// <param name="Index">The index of its entry.</param>
+    /// <param name="Term">The term of its entry.</param>
+    /// <param name="Command">The step.</param>
+    /// <param name="Written">What the restore has written so far.</param>
+    internal sealed record Step(LogIndex Index, Term Term, RestoreCommand Command, ReadOnlyMemory<byte> Written);
 
     /// <summary>A completed restore.</summary>
     /// <param name="Name">The index of its first step.</param>
@@ -62,7 +78,10 @@ internal sealed class RestoreHistory
     internal sealed record Restored(LogIndex Name, LogIndex Index, byte[] State)
     {
         /// <summary>The autopilot settings in the saved state.</summary>
-        public AutopilotConfig? Settings { get; } = SnapshotMap.Decode(
-            State.AsMemory(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(State))).Autopilot;
+        public AutopilotConfig? Settings => Manifest.Autopilot;
+
+        /// <summary>The cluster's own part of the saved state.</summary>
+        public SnapshotManifest Manifest { get; } = SnapshotMap.Decode(
+            State.AsMemory(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(State)));
     }
 }

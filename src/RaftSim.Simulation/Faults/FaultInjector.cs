@@ -21,6 +21,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private readonly SlotPool<Ending> _endings = new();
     private readonly SortedDictionary<int, Ending> _open = [];
     private readonly List<ILookout> _lookouts = [];
+    private readonly PerServer<TokenGate?> _gates = new(_ => null);
     private readonly IReadOnlyList<Decision>? _only = world.OnlyStrikes;
     private long _halfAt;
     private bool _isResting;
@@ -57,6 +58,11 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     /// <summary>Returns whether a kind was requested by name and has not struck yet.</summary>
     public bool IsOverdue(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
+
+    /// <summary>Returns the access control of a server; null if the server is down.</summary>
+    public TokenGate? GateOf(int server) => _gates[server] = _gates[server] is { IsOpen: true } open
+        ? open
+        : world.IsUp(server) ? new TokenGate(world, server) : null;
 
     /// <summary>Returns whether the remaining servers can go on.</summary>
     public bool IsRecoverable() => _budget.IsRecoverable();

@@ -212,4 +212,10 @@ public enum FaultKind : byte
 
     /// <summary>An operator recovers from the loss of a majority, on copies of the data folders.</summary>
     Recovery,
+
+    /// <summary>Operators write, delete and use tokens and policies, several at once.</summary>
+    Tokens,
+
+    /// <summary>Operators save the replicated state part by part, several at once.</summary>
+    Save,
 }

@@ -6,6 +6,7 @@ namespace RaftSim.Simulation;
 public sealed record FaultPlan
 {
     private const int AmbushPerMille = 400;
+    private const int OperatorPerMille = 300;
     private const int PolicyPerMille = 500;
 
     private FaultPlan(IReadOnlyList<FaultKind> kinds) => Kinds = kinds;
@@ -62,12 +63,13 @@ public sealed record FaultPlan
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
         // Ambushes find the most defects, so quiet worlds have them as often as others. Faults aimed at zones and
-        // upgrades strike only where these exist.
+        // upgrades strike only where these exist. Operators of tokens, saves and restores achieve little in a storm.
         return
         [
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, kind switch
             {
                 FaultKind.Ambush => AmbushPerMille,
+                FaultKind.Tokens or FaultKind.Save or FaultKind.Restore => OperatorPerMille,
                 _ => IsAboutPolicy(kind) ? PolicyPerMille : perMille,
             })),
         ];

@@ -60,6 +60,9 @@ internal sealed class FaultStrike(
     /// <summary>Finds the servers that are promoted or added again.</summary>
     public Arrivals Arrivals => injector.Arrivals;
 
+    /// <inheritdoc cref="FaultInjector.GateOf"/>
+    public TokenGate? GateOf(int server) => injector.GateOf(server);
+
     /// <summary>Sends a server the answers of earlier terms once more; returns false if none can arrive.</summary>
     public bool AnswerLate(int server) => injector.Answers?.Repeat(server) == true;
 

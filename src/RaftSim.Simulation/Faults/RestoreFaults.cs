@@ -3,82 +3,152 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// An operator saves the replicated state and restores it some time later, step by step, each through any server.
+// An operator saves the replicated state and restores it some time later, step by step, each through any server. Tokens change
+// before the save, and between the two.
 internal static class RestoreFaults
 {
-    private static readonly Duration _patience = Duration.Seconds(15);
+    // A leader waits 30 s for each step, so none of these pauses is too long, but two of them may be.
+    private static readonly Duration _longPauseMin = Duration.Seconds(10);
+    private static readonly Duration _longPauseMax = Duration.Seconds(23);
 
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Restore, 10, Save)];
 
+    // What a careless operator does. The restore must take effect whole, or not at all.
+    private enum Slip
+    {
+        Truncates,
+        Damages,
+        GivesUp,
+        Abandons,
+        RepeatsStep,
+        SkipsStep,
+        Hurries,
+        Dawdles,
+        WritesAfterCheck,
+        NamesOtherMachine,
+    }
+
+    private enum Part
+    {
+        Saving = 100,
+        TokensBefore,
+        TokensBetween,
+    }
+
     private static void Save(FaultStrike strike)
     {
-        if (strike.Ask(strike.Server, new SaveSnapshotRequest(strike.Draw.PerMille(RestoreKey.IsStale, 250))) is { } asked)
+        Draw draw = strike.Draw;
+        TokenFaults.Manage(strike, draw.At((int)Part.TokensBefore), static () => { });
+        SaveFaults.Save(strike, draw.At((int)Part.Saving), draw.PerMille(RestoreKey.IsStale, 250), isHurried: true, saved =>
         {
-            strike.When(() => asked.IsOver, _patience, () =>
-            {
-                if (asked.Reply is SavedPartReply { IsLast: true } saved)
-                {
-                    strike.OnEffect();
-                    Duration pause = strike.Draw.Around(RestoreKey.Pause, Duration.Seconds(3));
-                    strike.Later(pause, () => new Restoring(strike, saved).Begin());
-                }
-            });
-        }
+            strike.OnEffect();
+            TokenFaults.Manage(strike, draw.At((int)Part.TokensBetween), static () => { });
+            strike.Later(draw.Around(RestoreKey.Pause, Duration.Seconds(3)), new Restoring(strike, saved).Begin);
+        });
     }
 
     private sealed class Restoring(FaultStrike strike, SavedPartReply saved)
     {
-        private readonly int _parts = 1 + strike.Draw.Below(RestoreKey.Parts, 6);
+        private readonly Slip? _slip = strike.Draw.PerMille(RestoreKey.Slips, 600)
+            ? (Slip)strike.Draw.Below(RestoreKey.Slip, (int)Slip.NamesOtherMachine + 1)
+            : null;
 
-        // One in eight callers gives up before the end, and one in eight has a truncated state.
-        private readonly ulong _lastStep =
-            strike.Draw.PerMille(RestoreKey.GivesUp, 125) ? strike.Draw.Below(RestoreKey.LastStep, 8UL) : ulong.MaxValue;
+        private readonly List<RestoreSnapshotRequest> _steps = [];
+        private int _requests;
 
-        private readonly ReadOnlyMemory<byte> _state =
-            strike.Draw.PerMille(RestoreKey.IsTruncated, 125) ? saved.Content[..^1] : saved.Content;
-
-        // One in three states counts as coming from another cluster, with a longer log.
-        private readonly LogIndex _savedIndex =
-            saved.Last.Index + (strike.Draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
-
-        private LogIndex _name;
-        private ulong _steps;
-
-        public void Begin() => Ask(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine), index =>
+        public void Begin()
         {
-            _name = index;
-            Write(0);
-        });
-
-        private void Write(int part)
-        {
-            if (part == _parts)
+            if (MustWait())
             {
-                Ask(new(RestoreVerb.Verify, _name, (ulong)_parts), default, _ =>
-                    Ask(new(RestoreVerb.Commit, _name, (ulong)_parts) { SavedIndex = _savedIndex }, default, _ => { }));
                 return;
             }
 
-            int bytes = _state.Length / _parts;
-            ReadOnlyMemory<byte> content = _state[(part * bytes)..];
-            content = part == _parts - 1 ? content : content[..bytes];
-            Ask(new(RestoreVerb.Write, _name, (ulong)part), content, _ => Write(part + 1));
+            byte[] machine = Encoding.UTF8.GetBytes(_slip == Slip.NamesOtherMachine ? "AnotherMachine" : saved.StateMachine);
+            RestoreSnapshotRequest begin = new(new(RestoreVerb.Begin) { Bytes = saved.Content.Length }, machine);
+            strike.Ask(NextServer(), begin, reply =>
+            {
+                if (reply is CommandReply begun)
+                {
+                    Plan(begun.Index);
+                    Take(0);
+                }
+            });
         }
 
-        private void Ask(RestoreStep step, ReadOnlyMemory<byte> payload, Action<LogIndex> next)
+        // In half of the worlds operators do not interrupt each other, so that a restore can last until the leader drops it.
+        private bool MustWait() =>
+            Draw.Of(strike.World.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(0).PerMille(Draw.OnlyValue, 500)
+            && strike.World.Leader is int leader && strike.World.Node(leader).IsRestoring;
+
+        private void Plan(LogIndex name)
         {
-            int server = strike.Draw.At(_steps).Below(RestoreKey.Asked, strike.World.ServerCount);
-            if (_steps++ < _lastStep && strike.Ask(server, new RestoreSnapshotRequest(step, payload)) is { } asked)
+            byte[] state = saved.Content[..^(_slip == Slip.Truncates ? 1 : 0)].ToArray();
+            if (_slip == Slip.Damages)
             {
-                strike.When(() => asked.IsOver, _patience, () =>
-                {
-                    if (asked.Reply is CommandReply done)
-                    {
-                        next(done.Index);
-                    }
-                });
+                // The last byte of the manifest's length, or its first tag. The archive's checksum covers all other damage.
+                state[sizeof(int) - strike.Draw.Below(RestoreKey.Damaged, 2)] = byte.MaxValue;
+            }
+
+            int parts = 1 + strike.Draw.Below(RestoreKey.Parts, 6);
+            for (int part = 0; part < parts; part++)
+            {
+                (int from, int to) = (state.Length / parts * part, state.Length / parts * (part + 1));
+                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)part), part == parts - 1 ? state[from..] : state[from..to]));
+            }
+
+            _steps.Add(new(new(RestoreVerb.Verify, name, (ulong)parts)));
+            if (_slip == Slip.WritesAfterCheck)
+            {
+                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)parts++), state[..1]));
+            }
+
+            // One in three states counts as coming from another cluster, with a longer log.
+            LogIndex savedIndex = saved.Last.Index + (strike.Draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
+            _steps.Add(new(new(RestoreVerb.Commit, name, (ulong)parts) { SavedIndex = savedIndex }));
+            int at = strike.Draw.Below(RestoreKey.LastStep, _steps.Count);
+            switch (_slip)
+            {
+                case Slip.GivesUp:
+                    _steps.RemoveRange(at, _steps.Count - at);
+                    break;
+                case Slip.Abandons:
+                    _steps.Insert(at, new(new(RestoreVerb.Abandon, name)));
+                    break;
+                case Slip.RepeatsStep:
+                    _steps.Insert(at, _steps[at] with { });
+                    break;
+                case Slip.SkipsStep:
+                    _steps.RemoveAt(at);
+                    break;
             }
         }
+
+        // A refusal does not stop the operator, so that the later steps of a restore that has failed are tried, too.
+        private void Take(int step)
+        {
+            if (step == _steps.Count)
+            {
+                return;
+            }
+
+            Duration pause = _slip == Slip.Dawdles && step < 3
+                ? strike.Draw.At(step).Between(StepKey.Pause, _longPauseMin, _longPauseMax)
+                : strike.Draw.At(step).Around(StepKey.Pause, Duration.Milliseconds(_slip == Slip.Hurries ? 5 : 50));
+            strike.Later(pause, () =>
+            {
+                if (_slip == Slip.Hurries)
+                {
+                    strike.Ask(NextServer(), _steps[step]);
+                    Take(step + 1);
+                }
+                else
+                {
+                    strike.Ask(NextServer(), _steps[step], _ => Take(step + 1));
+                }
+            });
+        }
+
+        private int NextServer() => strike.Draw.At(_requests++).Below(StepKey.Asked, strike.World.ServerCount);
     }
 
     // The keys of a saved state that is restored.
@@ -87,10 +157,17 @@ internal static class RestoreFaults
         public const ushort IsStale = 4;
         public const ushort Pause = 5;
         public const ushort Parts = 6;
-        public const ushort GivesUp = 7;
+        public const ushort Slips = 7;
         public const ushort LastStep = 8;
-        public const ushort IsTruncated = 9;
-        public const ushort Asked = 13;
+        public const ushort Slip = 9;
+        public const ushort Damaged = 11;
         public const ushort IsForeign = 14;
+    }
+
+    // The keys of one step.
+    private static class StepKey
+    {
+        public const ushort Asked = 1;
+        public const ushort Pause = 2;
     }
 }

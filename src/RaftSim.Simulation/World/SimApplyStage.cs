@@ -75,7 +75,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     }
 
     // Reading, too, waits for its turn here: that later commands never show in it is the state machine's promise to keep.
-    public void Submit(in SnapshotOp op) => Enqueue(new Job(default, LogIndex.Zero, null, default, new(op)));
+    public void Submit(in SnapshotOp op)
+    {
+        world.Saves?.Note(server.Number, op, isDone: false);
+        Enqueue(new Job(default, LogIndex.Zero, null, default, new(op)));
+    }
 
     /// <summary>
     /// Carries out what was waiting when the stage last had time; returns what to report. Valid until the next call.
@@ -175,6 +179,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     private void CarryOut(in SnapshotOp op)
     {
+        world.Saves?.Note(server.Number, op, isDone: true);
         if (_runner.CarryOut(op) is not { } result)
         {
             return;

@@ -107,6 +107,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The status at the last observation. It stays while the server is down.</summary>
     public ref readonly RaftStatus Status => ref Kept.Value;
 
+    /// <summary>The latest status of this incarnation; that of an empty server until it is observed.</summary>
+    public ref readonly RaftStatus Current => ref (IsObserved ? Kept : KeptStatus.Unknown).Value;
+
     public KeptStatus Kept { get; set; } = KeptStatus.Unknown;
 
     /// <summary>Whether this incarnation was observed yet.</summary>

@@ -89,6 +89,10 @@ public sealed partial class SimWorld
                 Jobs?.RequireRun();
                 _workload!.Finish();
                 _checkers.OfType<OldReleases>().FirstOrDefault()?.RequireFeatures();
+                if (_linearizability.IsTally)
+                {
+                    new OperatorsServed(this).Require();
+                }
             }
 
             RequireLogs();

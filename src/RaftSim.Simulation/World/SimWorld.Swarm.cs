@@ -99,7 +99,9 @@ public sealed partial class SimWorld
         options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
         SimOptions adjusted = adjust(options);
         bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.Suits(options, adjusted, plan);
-        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(adjusted, seed, shape.Servers) : adjusted)
+        bool hasOwnMachine = adjusted.StateMachine != options.StateMachine;
+        SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, hasOwnMachine) : adjusted;
+        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : limited)
         {
             _isSwarm = true,
             _isAdjusted = !ReferenceEquals(adjusted, options),

@@ -33,6 +33,7 @@ internal sealed class Applier
         _events = events;
         _callers = callers;
         _lostWrites = lostWrites;
+        State.Records.Limits = self.Options.StateLimits;
         Gate = new SkipGate(self, events, apply);
         Restores = new RestoreProgress(self, events, _replicated);
     }

@@ -7,7 +7,6 @@ internal sealed class RecordTable
 {
     // Limits the memory for the latest changes: each counts as its name and this many more characters.
     private const int ChangeChars = 32;
-    private const int ChangesCharsMax = 128 << 10;
 
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
 
@@ -16,6 +15,9 @@ internal sealed class RecordTable
     private LogIndex _changesAfter;
     private int _changesChars;
     private long _bytes;
+
+    /// <summary>The room for records and their latest changes.</summary>
+    public StateLimits Limits { get; set; } = new();
 
     /// <summary>The index of the entry that last changed any record; 0 for none.</summary>
     public LogIndex Index { get; private set; }
@@ -53,7 +55,7 @@ internal sealed class RecordTable
 
     /// <summary>
     /// Carries out all writes of a command. If a check-and-set index does not match, or if there would be more than
-    /// <see cref="Limits.RecordBytesMax"/>, it writes nothing and returns false.
+    /// <see cref="StateLimits.RecordBytes"/>, it writes nothing and returns false.
     /// </summary>
     public bool Apply(WriteRecordsCommand command, LogIndex index)
     {
@@ -69,7 +71,7 @@ internal sealed class RecordTable
             bytes += (write.Value is { } value ? SizeOf(write.Name, value) : 0) - SizeOf(record);
         }
 
-        if (bytes > _bytes && bytes > Limits.RecordBytesMax)
+        if (bytes > _bytes && bytes > Limits.RecordBytes)
         {
             return false;
         }
@@ -104,7 +106,7 @@ internal sealed class RecordTable
     {
         _changes.Add((index, name));
         _changesChars += name.Length + ChangeChars;
-        if (_changesChars > ChangesCharsMax)
+        if (_changesChars > Limits.ChangesChars)
         {
             int older = (_changes.Count + 1) / 2;
             _changesAfter = _changes[older - 1].Index;

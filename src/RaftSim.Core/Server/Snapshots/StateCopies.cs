@@ -122,8 +122,8 @@ internal sealed class StateCopies(
         copy.ExpiresAt = MonoTime.Never;
     }
 
-    private void ReadOn(StateCopy copy) =>
-        apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Read, Buffer: copy.BeginPart()));
+    private void ReadOn(StateCopy copy) => apply.Submit(
+        new SnapshotOp(copy.Number, SnapshotOpKind.Read, Buffer: copy.BeginPart(self.Options.StateLimits.SavedPartBytes)));
 
     private void HandleStep(StateCopy copy, SnapshotOpResult result)
     {

@@ -48,10 +48,10 @@ internal sealed class StateCopy(ulong save, ulong number, LogPosition last, Read
     }
 
     /// <summary>Begins the next part. Returns the section of it that the state machine has to fill.</summary>
-    public Memory<byte> BeginPart()
+    public Memory<byte> BeginPart(int bytes)
     {
         IsReading = true;
-        _part = new byte[Limits.CommandBytesMax];
+        _part = new byte[bytes];
         _filled = Math.Min(_prefix.Length, _part.Length);
         _prefix[.._filled].CopyTo(_part);
         _prefix = _prefix[_filled..];

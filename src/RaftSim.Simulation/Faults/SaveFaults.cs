@@ -1,0 +1,130 @@
+using System.Buffers;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Faults;
+
+// Operators save the replicated state, part by part. Some pause, repeat a part, ask for a wrong one, or give up.
+internal static class SaveFaults
+{
+    // Copies last for 30 s, so some of these pauses are too long.
+    private static readonly Duration _longPauseMin = Duration.Seconds(15);
+    private static readonly Duration _longPauseMax = Duration.Seconds(40);
+
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Save, 12, Strike)];
+
+    /// <summary>Saves the state, and passes it on as one part if that succeeds.</summary>
+    /// <param name="strike">The strike.</param>
+    /// <param name="draw">Decides how the operator behaves.</param>
+    /// <param name="isStale">Whether the copy is that of the strike's server.</param>
+    /// <param name="isHurried">Whether the operator never pauses.</param>
+    /// <param name="saved">Gets the state.</param>
+    public static void Save(FaultStrike strike, Draw draw, bool isStale, bool isHurried, Action<SavedPartReply> saved) =>
+        new Saving(strike, draw, isStale, isHurried, saved).Ask(0);
+
+    // A server keeps four copies, so a crowd has up to six operators.
+    private static void Strike(FaultStrike strike)
+    {
+        bool isStale = strike.Draw.PerMille(SaveKey.IsStale, 500);
+        int others = strike.Draw.PerMille(SaveKey.IsCrowd, 400) ? 1 + strike.Draw.Below(SaveKey.Others, 5) : 0;
+        for (int i = 0; i <= others; i++)
+        {
+            Draw draw = strike.Draw.At(i);
+            strike.Later(
+                draw.Around(SavingKey.Delay, Duration.Milliseconds(200)),
+                () => Save(strike, draw, isStale, isHurried: false, _ => strike.OnEffect()));
+        }
+    }
+
+    private sealed class Saving(FaultStrike strike, Draw draw, bool isStale, bool isHurried, Action<SavedPartReply> saved)
+    {
+        private const int FailuresMax = 3;
+
+        private readonly ArrayBufferWriter<byte> _state = new();
+        private readonly Duration _pause = Duration.Microseconds(isHurried ? 0 : 100L << draw.Below(SavingKey.Pause, 13));
+        private ulong _save;
+        private ulong _requests;
+        private int _failures;
+
+        public void Ask(ulong part)
+        {
+            Draw step = draw.At(++_requests);
+            int server = isStale || step.PerMille(PartKey.IsSameServer, 700)
+                ? strike.Server
+                : step.Below(PartKey.Server, strike.World.ServerCount);
+            strike.Ask(server, new SaveSnapshotRequest(isStale, _save, part), reply => Continue(step, server, part, reply));
+            if (_save != 0 && step.PerMille(PartKey.IsSentTwice, 100))
+            {
+                strike.Ask(server, new SaveSnapshotRequest(isStale, _save, part));
+            }
+        }
+
+        private void Continue(Draw step, int server, ulong part, ServerReply? reply)
+        {
+            if (reply is not SavedPartReply read)
+            {
+                // The answer may have been lost. If the copy is gone, the operator begins again.
+                if (reply is ErrorReply { Kind: ServerErrorKind.NotFound })
+                {
+                    (_save, part) = (0, 0);
+                    _state.ResetWrittenCount();
+                }
+
+                if (++_failures < FailuresMax)
+                {
+                    strike.Later(Duration.Milliseconds(500), () => Ask(part));
+                }
+
+                return;
+            }
+
+            _save = read.Save;
+            _state.Write(read.Content.Span);
+            if (step.PerMille(PartKey.Strays, 150))
+            {
+                // Of these, only the same part again may be given.
+                ulong[] parts = [part, part, part + (read.IsLast ? 1UL : 1_000UL), part == 0 ? 0 : part - 1];
+                strike.Ask(server, new SaveSnapshotRequest(isStale, _save, parts[step.Below(PartKey.Stray, parts.Length)]));
+            }
+
+            if (read.IsLast)
+            {
+                saved(read with { Part = 0, Content = _state.WrittenMemory });
+            }
+            else if (isHurried || !step.PerMille(PartKey.GivesUp, 20))
+            {
+                Duration pause = !isHurried && step.PerMille(PartKey.IsLongPause, 60)
+                    ? step.Between(PartKey.Pause, _longPauseMin, _longPauseMax)
+                    : step.Around(PartKey.Pause, _pause);
+                strike.Later(pause, () => Ask(part + 1));
+            }
+        }
+    }
+
+    // The keys of operators that save at the same time.
+    private abstract class SaveKey : StrikeKey
+    {
+        public const ushort IsStale = 6;
+        public const ushort IsCrowd = 7;
+        public const ushort Others = 8;
+    }
+
+    // The keys of one operator.
+    private static class SavingKey
+    {
+        public const ushort Delay = 1;
+        public const ushort Pause = 2;
+    }
+
+    // The keys of one request for a part.
+    private static class PartKey
+    {
+        public const ushort IsSameServer = 1;
+        public const ushort Server = 2;
+        public const ushort IsSentTwice = 3;
+        public const ushort Strays = 4;
+        public const ushort Stray = 5;
+        public const ushort GivesUp = 6;
+        public const ushort IsLongPause = 7;
+        public const ushort Pause = 8;
+    }
+}
