@@ -25,9 +25,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
     /// <summary>Runs that world. Throws <see cref="ViolationException"/> for a broken promise.</summary>
     public void Run()
     {
-        string drill = $"the recovery of a copy of s{_running[0]} at index {survivors[0].Last.Index}, with the survivors "
-            + string.Join(", ", _running.Select(static server => $"s{server}"));
-        origin.Say($"{drill}, is tried out in another world");
+        string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
+        origin.Say($"copies of {copies} start in another world");
         try
         {
             // Either every server lists all others, or the lost ones ask to join.
@@ -45,7 +44,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
         }
         catch (SimulationFailedException)
         {
-            throw new ViolationException(RecoveryDrill.Name, $"after {drill}: {_world.Result.Violation!.Explanation}");
+            throw new ViolationException(RecoveryDrill.Name, $"in copies of {copies}, of which the first was recovered at index "
+                + $"{survivors[0].Last.Index}: {_world.Result.Violation!.Explanation}");
         }
 
         origin.Say("the recovered cluster has worked");

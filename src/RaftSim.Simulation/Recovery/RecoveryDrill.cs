@@ -113,6 +113,7 @@ internal sealed class RecoveryDrill(SimWorld world, Draw draw)
     private bool TryRecover(List<StoppedFolder> survivors, out ServerAddress address)
     {
         StoppedFolder folder = survivors[0];
+        world.Say($"an operator tries a recovery on a copy of the folder of s{folder.Server.Number}");
         ConfiguredServer[] before = folder.Configuration.Servers.ToArray();
         ServerAddress[] others = [.. survivors.Skip(1).Select(static other => other.Server.Options.Address)];
         address = folder.Server.Options.Address;
