@@ -14,6 +14,7 @@ internal sealed class OperatorsServed(SimWorld world)
 
     private static readonly Duration _pause = Duration.Seconds(1);
     private static readonly Duration _patience = Duration.Seconds(60);
+    private static readonly Duration _shortOfLimit = Duration.Seconds(20);
 
     private SimRequest? _last;
 
@@ -25,7 +26,14 @@ internal sealed class OperatorsServed(SimWorld world)
             return;
         }
 
-        for (int tries = 1; !TryAll((int)((world.Seed + (ulong)tries) % (ulong)world.ServerCount)); tries++)
+        Draw draw = Draw.Of(world.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(1);
+        int first = draw.Below(ServedKey.Server, world.ServerCount);
+        if (draw.PerMille(ServedKey.Dawdles, 60))
+        {
+            Dawdle(first);
+        }
+
+        for (int tries = 1; !TryAll((first + tries) % world.ServerCount); tries++)
         {
             if (tries == TriesMax)
             {
@@ -37,15 +45,31 @@ internal sealed class OperatorsServed(SimWorld world)
         }
     }
 
+    // Faults seldom spare a leader long enough for RestoreAnswers to see when it drops a restore. That checker looks only when
+    // something has changed, which the writes provide.
+    private void Dawdle(int server)
+    {
+        if (Begin(server) is { } restore)
+        {
+            world.RunFor(_shortOfLimit);
+            Step(server, new(RestoreVerb.Write, restore));
+            Write(server);
+            world.RunFor(_shortOfLimit * 2);
+            Write(server);
+        }
+    }
+
     // The first restore replaces any that an operator has left open, which would prevent the save of a state on disk.
     private bool TryAll(int server) =>
-        Ask(server, new WriteRecordsRequest([new(ClusterRecord.FirstToken, ReadOnlyMemory<byte>.Empty)])) is WriteRecordsReply
-        && Ask(server, new GetRecordsRequest("")) is RecordsReply
+        Write(server) && Ask(server, new GetRecordsRequest("")) is RecordsReply
         && Begin(server) is { } first && Step(server, new(RestoreVerb.Abandon, first))
         && Save(server) is { } state && Begin(server) is { } restore
         && Step(server, new(RestoreVerb.Write, restore), state)
         && Step(server, new(RestoreVerb.Verify, restore, 1))
         && Step(server, new(RestoreVerb.Commit, restore, 1));
+
+    private bool Write(int server) =>
+        Ask(server, new WriteRecordsRequest([new(ClusterRecord.FirstToken, ReadOnlyMemory<byte>.Empty)])) is WriteRecordsReply;
 
     private byte[]? Save(int server)
     {
@@ -82,5 +106,12 @@ internal sealed class OperatorsServed(SimWorld world)
         SimRequest asked = _last = world.Request(server, request);
         world.RunUntil(() => asked.IsOver, _patience);
         return asked.Reply;
+    }
+
+    // The keys of the last operator of a world.
+    private static class ServedKey
+    {
+        public const ushort Server = 1;
+        public const ushort Dawdles = 2;
     }
 }
