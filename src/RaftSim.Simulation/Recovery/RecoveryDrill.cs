@@ -105,9 +105,15 @@ internal sealed class RecoveryDrill(SimWorld world, Draw draw)
         LogContents contents = LogContents.Of(folder.Reading);
         Require(contents.Problem is null, folder, $"the tool refuses an entry: {contents.Problem}");
         Require(contents.Last == folder.Last, folder, $"the tool shows {contents.Last} as the last entry");
-        Require(contents.Configuration.Servers.SequenceEqual(folder.Configuration.Servers), folder,
+        Require(contents.ConfigurationIndex == folder.ConfigurationIndex
+            && contents.Configuration.Servers.SequenceEqual(folder.Configuration.Servers), folder,
             $"the tool shows the configuration of index {contents.ConfigurationIndex}, which is not the latest");
+        (int, int, int) counts = (Count(EntryKind.Noop), Count(EntryKind.Command), Count(EntryKind.Configuration));
+        Require((contents.Noops, contents.Commands, contents.Configurations) == counts, folder,
+            $"the tool does not count {counts} no-ops, commands and configurations");
         return folder.Reading.Segments.Count > 0 && folder.Covers(folder);
+
+        int Count(EntryKind kind) => folder.IsReplaced ? 0 : folder.Reading.State.Entries.Count(entry => entry.Kind == kind);
     }
 
     private bool TryRecover(List<StoppedFolder> survivors, out ServerAddress address)

@@ -40,6 +40,11 @@ internal sealed class StoppedFolder
     /// <summary>The latest configuration among <see cref="Entries"/>.</summary>
     public Configuration Configuration { get; private set; } = Configuration.Empty;
 
+    public LogIndex ConfigurationIndex { get; private set; }
+
+    /// <summary>Whether the log does not continue the snapshot, so that none of its entries counts.</summary>
+    public bool IsReplaced { get; private set; }
+
     public LogPosition Last => Entries.Count == 0 ? default : new(Entries[^1].Index, Entries[^1].Term);
 
     private LogPosition Snapshot => Reading.Snapshot?.Snapshot.Last ?? default;
@@ -106,12 +111,14 @@ internal sealed class StoppedFolder
         }
 
         Entries = [.. CommittedThrough(Reading.State.LogStart.Index), .. Reading.State.Entries];
-        if (!Has(Snapshot))
+        IsReplaced = !Has(Snapshot);
+        if (IsReplaced)
         {
             Entries = [.. CommittedThrough(Snapshot.Index)];
         }
 
         int latest = Entries.FindLastIndex(static entry => entry.Kind == EntryKind.Configuration);
+        ConfigurationIndex = new((ulong)(latest + 1));
         Configuration = latest < 0 ? Configuration.Empty : WireCodec.Configurations.Decode(Entries[latest].Payload);
     }
 
