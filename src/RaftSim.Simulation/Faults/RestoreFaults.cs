@@ -38,13 +38,22 @@ internal static class RestoreFaults
     private static void Save(FaultStrike strike)
     {
         Draw draw = strike.Draw;
-        TokenFaults.Manage(strike, draw.At((int)Part.TokensBefore), static () => { });
+        ChangeTokens(strike, Part.TokensBefore);
         SaveFaults.Save(strike, draw.At((int)Part.Saving), draw.PerMille(RestoreKey.IsStale, 250), isHurried: true, saved =>
         {
             strike.OnEffect();
-            TokenFaults.Manage(strike, draw.At((int)Part.TokensBetween), static () => { });
+            ChangeTokens(strike, Part.TokensBetween);
             strike.Later(draw.Around(RestoreKey.Pause, Duration.Seconds(3)), new Restoring(strike, saved).Begin);
         });
+    }
+
+    // Shrinking cannot take these requests out of a strike, and they say nothing about a state machine of the user's.
+    private static void ChangeTokens(FaultStrike strike, Part part)
+    {
+        if (!strike.World.HasOwnCommands)
+        {
+            TokenFaults.Manage(strike, strike.Draw.At((int)part), static () => { });
+        }
     }
 
     private sealed class Restoring(FaultStrike strike, SavedPartReply saved)
