@@ -303,7 +303,7 @@ internal sealed class Liveness(SimWorld world)
 
     private bool AllAnswered()
     {
-        while (_over < world.Requests.Count && world.Requests[_over].IsOver)
+        while (_over < world.Requests.Count && world.Requests[_over] is { IsOver: true } or { Request: WaitRequest })
         {
             _over++;
         }

@@ -22,7 +22,10 @@ internal static class Rulebook
         || (last.Term == now.LastTerm && last.Index >= now.LastIndex);
 
     /// <summary>Returns the smallest number of votes that is a majority of a configuration's voters.</summary>
-    public static int Majority(Configuration configuration)
+    public static int Majority(Configuration configuration) => Majority(Voters(configuration));
+
+    /// <summary>Counts the voters of a configuration.</summary>
+    public static int Voters(Configuration configuration)
     {
         int voters = 0;
         foreach (ConfiguredServer server in configuration.Servers)
@@ -30,7 +33,7 @@ internal static class Rulebook
             voters += server.Suffrage == Suffrage.Voter ? 1 : 0;
         }
 
-        return Majority(voters);
+        return voters;
     }
 
     /// <summary>Returns the smallest number of votes that is a majority.</summary>
@@ -46,7 +49,12 @@ internal static class Rulebook
     /// Returns whether a repeated request could take effect twice, so that a server must not retry it automatically.
     /// </summary>
     public static bool IsForOnce(ServerRequest request) => request is ProposeRequest { Session: null } or OpenSessionRequest
-        or SetAutopilotConfigRequest or RemoveServerRequest or TransferLeadershipRequest or RestoreSnapshotRequest;
+        or SetAutopilotConfigRequest or RemoveServerRequest or TransferLeadershipRequest or RestoreSnapshotRequest
+        or WriteRecordsRequest;
+
+    /// <summary>Returns whether an operator means a server: by its id if one is given, otherwise by its address.</summary>
+    public static bool IsNamed(in ConfiguredServer server, string? id, string? address) =>
+        id is null ? server.Address.IsSameAs(new ServerAddress(address ?? "")) : server.Id == new ServerId(id);
 
     /// <summary>Returns whether a server has a vote, as its autopilot sees it: leaders and voters do.</summary>
     public static bool Votes(AutopilotServerState server) => server.State is RaftState.Leader or RaftState.Voter;

@@ -50,7 +50,13 @@ internal static class LeaveFaults
             return;
         }
 
-        world.Kill(server);
+        // A server that runs must be spared, unless another fault silences it.
+        if (strike.Draw.PerMille(ForceKey.IsDead, 600))
+        {
+            world.Kill(server);
+            strike.RestartLater(server, strike.Span + Duration.Seconds(2));
+        }
+
         if (strike.Ask(asked, new RemoveServerRequest(id.Value, null) { OnlyFailed = true }) is { } request)
         {
             world.HasLeft(server);
@@ -58,7 +64,6 @@ internal static class LeaveFaults
             strike.Fired();
         }
 
-        strike.RestartLater(server, strike.Span + Duration.Seconds(2));
         JoinLater(strike);
     }
 
@@ -70,4 +75,10 @@ internal static class LeaveFaults
                 strike.World.Readmit(leader);
             }
         });
+
+    // The keys of a force-leave.
+    private abstract class ForceKey : StrikeKey
+    {
+        public const ushort IsDead = 6;
+    }
 }

@@ -86,10 +86,12 @@ internal static class OperatorFaults
 
     private static void Transfer(FaultStrike strike)
     {
-        string? target = strike.Draw.PerMille(TransferKey.HasNoTarget, 300)
-            ? null
-            : strike.World.AddressOf(strike.Draw.Below(StrikeKey.Other, strike.World.ServerCount)).Value;
-        if (strike.Ask(strike.Server, new TransferLeadershipRequest(null, target)) is not null)
+        int target = strike.Draw.Below(StrikeKey.Other, strike.World.ServerCount);
+        TransferLeadershipRequest request = strike.Draw.PerMille(TransferKey.IsById, 500)
+            ? new(strike.World.Status(target).Self.ToString(), null)
+            : new(null, strike.World.AddressOf(target).Value);
+        request = strike.Draw.PerMille(TransferKey.HasNoTarget, 300) ? new(null, null) : request;
+        if (strike.Ask(strike.Server, request) is not null)
         {
             strike.Fired();
         }
@@ -176,6 +178,7 @@ internal static class OperatorFaults
     private abstract class TransferKey : StrikeKey
     {
         public const ushort HasNoTarget = 5;
+        public const ushort IsById = 6;
     }
 
     // The keys of a jumping clock.

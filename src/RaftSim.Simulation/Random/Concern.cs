@@ -25,5 +25,6 @@ internal enum Concern : byte
     Crowd = 31,
     MachineUpgrade = 50,
     StateFolder = 51,
+    CalmAnswers = 60,
     OldRelease = 70,
 }

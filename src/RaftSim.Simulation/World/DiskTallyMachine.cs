@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 /// <param name="syncDelay">How long it takes to sync in the background; zero if <see cref="Persist"/> syncs.</param>
 internal sealed class DiskTallyMachine(Duration syncDelay) : IDiskStateMachine
 {
-    private readonly TallyMachine _tally = new();
+    private readonly TallyMachine _tally = new() { Publishes = true };
 
     /// <summary>The world sets it before the server starts.</summary>
     public TallyFolder Folder { get; set; } = null!;

@@ -297,6 +297,8 @@ public sealed partial class SimWorld
             return;
         }
 
+        Replies?.Stepped(server);
+
         // The state of autopilot may have changed although that of Raft has not.
         if (!TryObserve(server) && server.IsObserved && Options.IsChecked)
         {

@@ -60,6 +60,7 @@ public sealed partial class SimWorld
     {
         foreach (ref readonly ServerInput input in inputs)
         {
+            Replies?.Handles(server, input);
             if (input.Kind != ServerInputKind.Received)
             {
                 continue;
@@ -186,7 +187,7 @@ public sealed partial class SimWorld
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
-        _reconnections = new Reconnections(this), .. StartJobs(),
+        _reconnections = new Reconnections(this), .. StartJobs(), .. StartJudges(),
         .. Options.OldRelease is { } old ? [new OldReleases(this, old.Level)] : Array.Empty<IChecker>(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];
@@ -305,6 +306,8 @@ public sealed partial class SimWorld
                     "one-answer", $"server {server.Number} answered request {requestId} twice: {request.Reply}, then {reply}");
             }
 
+            reply = world.Falsify?.Invoke(request.Request, reply) ?? reply;
+            world.Replies?.Answers(requestId, reply);
             request.Reply = reply;
             request.AnsweredAt = world.Now;
             server.Open.Remove(request);

@@ -104,6 +104,7 @@ public sealed partial class SimWorld
 
             RequireStrikes();
             RequireTimes();
+            RequireCalmAnswers();
         }
         catch (SimulationFailedException)
         {

@@ -80,6 +80,7 @@ public sealed partial class SimWorld
             EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 500) && Has(SwarmTraits.Messages),
             DriftPpmMax = driftPpmMax,
             WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
+            StateMachine = () => new TallyMachine { Publishes = true },
             Newcomers = shape.Newcomers,
             NewcomersJoin = shape.NewcomersJoin,
             Configure = (server, options) => shape.Dress(server, Configure(options)),

@@ -22,6 +22,9 @@ public sealed class TallyMachine : IStateMachine
     /// <summary>The beginning of the commands that require version 1.</summary>
     internal static ReadOnlySpan<byte> UpgradedPrefix => "version 1:"u8;
 
+    /// <summary>Whether one command in 16 publishes an event, so that callers have something to watch.</summary>
+    internal bool Publishes { get; init; }
+
     /// <summary>Whether this is version 1. It applies every command as version 0 does.</summary>
     internal bool IsUpgraded { get; init; }
 
@@ -36,6 +39,10 @@ public sealed class TallyMachine : IStateMachine
         Count++;
         Hash = TraceHash.Of(entry.Payload.Span, Prng.Hash(Hash, unchecked((ulong)entry.Time.UnixNanos)));
         WriteTo(result);
+        if (Publishes && Hash % 16 == 0)
+        {
+            entry.Publish(BitConverter.GetBytes(Hash));
+        }
     }
 
     /// <inheritdoc/>

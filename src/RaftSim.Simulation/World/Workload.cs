@@ -104,6 +104,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private const int ClientPart = 0;
     private const int ReaderPart = 1;
     private const int CallerPart = 2;
+    private const int RarePart = 9;
 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Workload);
     private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
@@ -113,6 +114,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private readonly Crowds _crowds = new(world.Seed, workload.HasCrowds);
     private readonly Lookup<ServerRequest, SharedReaders> _questions = new();
     private readonly WatchClient[] _readers = [new(world), new(world)];
+    private readonly RareRequests _rare = new(world);
     private ISimCaller? _caller;
     private ulong _count;
     private Duration _gap = workload.Gap;
@@ -174,6 +176,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
                 _readers[draw.Below(WorkloadKey.Reader, _readers.Length)].Act(draw.At(ReaderPart), server);
             }
 
+            _rare.Act(draw.At(RarePart), server, _gap);
             world.Follows(null);
         }
 

@@ -195,7 +195,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     }
 
     // An operator knows earlier than the failure timeout that a server has failed. So the server only has to be silent
-    // from the request on.
+    // from the request on. If the request has waited for an election, it counts from there: servers answer only their leader.
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
         string alive = $"{members.Display(server.Id)} is alive, and only a failed server can be forced to leave: stop it first";
@@ -208,7 +208,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         }
 
         pending.Obstacle = alive;
-        return now - askedAt >= self.Options.ElectionTimeout || !members.IsAlive(server, now);
+        return now - MonoTime.Max(askedAt, members.LeadsSince) >= self.Options.ElectionTimeout || !members.IsAlive(server, now);
     }
 
     private MonoTime AskedAt(PendingRequest pending) => pending.HoldUntil + (self.Options.RpcHoldTimeout * -1);

@@ -1,0 +1,122 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks the replies in which a server describes its present state: the Raft configuration, the members, autopilot's
+/// explanation, a read index, and that it has no settings or no health yet.
+/// </summary>
+internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> voices) : IJudge
+{
+    private readonly PerServer<List<(Term Term, ServerId Subject)>> _events = new(_ => []);
+
+    /// <inheritdoc/>
+    public string Name => "status-answers";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        if (raised.Kind is ServerEventKind.Autopilot or ServerEventKind.HealthChanged)
+        {
+            _events[server].Add((raised.Term, raised.Subject));
+        }
+    }
+
+    /// <inheritdoc/>
+    public string? Decided(TakenRequest taken, ServerReply reply)
+    {
+        HasJudged = true;
+        RaftStatus now = taken.Status;
+        return reply switch
+        {
+            RaftConfigurationReply shown => WhyFalse(shown, now),
+            AgentReply agent => WhyFalse(taken, agent, now),
+            ReadIndexReply read when read.Index < taken.Committed || read.Index > now.LastIndex =>
+                $"index {read.Index} is not between {taken.Committed}, which was committed before, and the end of its log",
+            AutopilotHealthReply or AutopilotExplanationReply when now.Role != RaftRole.Leader => "it does not lead",
+            AutopilotHealthReply { State: null } when taken.Server.Node!.AutopilotState is not null => "autopilot has a state",
+            AutopilotExplanationReply { Explanation: var explanation } => WhyFalse(taken, explanation, now),
+            ErrorReply when settings.AsOf(taken.Before.Applied) is not null => "it has applied settings",
+            _ => null,
+        };
+    }
+
+    private static string? WhyFalse(RaftConfigurationReply shown, RaftStatus now)
+    {
+        bool isTrue = (shown.Index, shown.Commit) == (now.ConfigurationIndex, now.Commit)
+            && shown.Servers.Select(static one => (one.Id, one.Address, one.Suffrage, one.IsLeader)).SequenceEqual(
+                now.Configuration.Servers.ToArray().Select(one => (one.Id, one.Address, one.Suffrage, one.Id == now.Leader)))
+            && shown.Absent.Select(static one => (one.Id, one.Address))
+                .SequenceEqual(now.Configuration.Absent.Select(static one => (one.Id, one.Address)));
+        return isTrue ? null : $"that is not its configuration of index {now.ConfigurationIndex}, its leader or its commit index";
+    }
+
+    private string? WhyFalse(TakenRequest taken, AutopilotExplanation explanation, RaftStatus now)
+    {
+        if (!explanation.Events.Select(one => (now.Term, one.Server))
+            .SequenceEqual(_events[taken.Server.Number].Where(one => one.Term == now.Term).TakeLast(Limits.AutopilotEventsMax)))
+        {
+            return "those are not the latest events of its autopilot in this term";
+        }
+
+        AutopilotState? state = taken.Server.Node!.AutopilotState;
+        if (state is not null && (explanation.FirstStateTime != state.FirstStateTime || explanation.StateTime > explanation.Time
+            || explanation.StateTime < state.FirstStateTime || explanation.NextRound < explanation.Time
+            || explanation.NextRound > explanation.Time + taken.Server.Options.AutopilotReconcileInterval))
+        {
+            return "its times are not those of autopilot's first state, latest state and next round";
+        }
+
+        IEnumerable<(ServerId, RaftState)> servers = state is null
+            ? []
+            : now.Configuration.Servers.ToArray().OrderBy(static one => one.Id).Select(one => (one.Id, StateOf(one)));
+        return explanation.Servers.Select(static one => (one.Id, one.State)).SequenceEqual(servers)
+            ? null
+            : $"it does not show the servers and votes of its configuration of index {now.ConfigurationIndex}";
+
+        RaftState StateOf(ConfiguredServer server) =>
+            server.Id == now.Self ? RaftState.Leader : server.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
+    }
+
+    private string? WhyFalse(TakenRequest taken, AgentReply agent, RaftStatus now)
+    {
+        ServerId[] ids = [.. agent.Members.Select(static member => member.Id)];
+        if (agent.Status != now || agent.LeaderContact != taken.Now - now.LeaderContact
+            || (now.Leader.IsNone && !agent.Leader.IsNone))
+        {
+            return "that is not its status";
+        }
+
+        if (!ids.SequenceEqual(ids.Concat(now.Configuration.Servers.ToArray().Select(static one => one.Id)).Append(now.Self)
+            .Distinct().Order()))
+        {
+            return "the members must include itself and its configuration, each once, ordered by id";
+        }
+
+        return agent.Members.FirstOrDefault(member => !MayBe(taken, member, now)) is { } wrong
+            ? $"{wrong.Id} is not {wrong.Status}"
+            : null;
+    }
+
+    // A server is alive if it was heard within the failure timeout. For that long, the word of a leader counts, too.
+    private bool MayBe(TakenRequest taken, AgentMember member, in RaftStatus now)
+    {
+        Voices heard = voices[taken.Server.Number];
+        MonoTime recent = taken.Now + (taken.Server.Options.FailureTimeout * -1);
+        if (member.Status == NodeStatus.Alive)
+        {
+            return member.Id == now.Self || heard.IsHeardSince(member.Id, recent) || (now.Role == RaftRole.Leader
+                ? heard.Leads.Term != now.Term || heard.Leads.Since >= recent
+                : now.LeaderContact >= recent);
+        }
+
+        return member.Id != now.Self && (now.Configuration.TryFind(member.Id, out ConfiguredServer server)
+            ? member.Status == NodeStatus.Failed && (heard.HasDouble(server) || !(heard.AnsweredAt(server, taken.Now) >= recent))
+            : member.Status == NodeStatus.Left);
+    }
+}

@@ -1,0 +1,42 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>A request that one incarnation of a server has received, and how things were then. Times are by its clock.</summary>
+internal sealed class TakenRequest(SimWorld world, SimServer server, ServerRequest request, RequestKind kind)
+{
+    private readonly int _incarnation = server.Incarnation;
+    private readonly KeptStatus _before = server.IsObserved ? server.Kept : KeptStatus.Unknown;
+
+    public SimServer Server => server;
+
+    public ServerRequest Request => request;
+
+    public RequestKind Kind => kind;
+
+    public MonoTime At { get; } = server.TimeAt(world.Timeline.Now);
+
+    /// <summary>The highest index that any server had committed.</summary>
+    public LogIndex Committed { get; init; } = world.Committed;
+
+    /// <summary>The term for which another server has forwarded the request; <see langword="null"/> for a caller's.</summary>
+    public Term? ForwardedIn { get; init; }
+
+    public bool IsAnswered { get; set; }
+
+    public bool IsOpen => !IsAnswered && server.IsUp && server.Incarnation == _incarnation;
+
+    /// <summary>The server's status before the step in which it received the request.</summary>
+    public ref readonly RaftStatus Before => ref _before.Value;
+
+    /// <summary>The server's status at this moment, which may be in the middle of a step.</summary>
+    public RaftStatus Status => server.Node?.Raft?.Status ?? SimWorld.Unknown;
+
+    public MonoTime Now => server.TimeAt(world.Timeline.Now);
+
+    public Duration Waited => Now - At;
+
+    /// <summary>Whether the request has waited so long that the server may give up.</summary>
+    public bool IsLate => Waited >= server.Options.RpcHoldTimeout || Waited >= server.Options.RequestTimeout;
+}

@@ -1,0 +1,51 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks when a watch or a wait for an index ends: as soon as the server has what the caller waits for, and otherwise only
+/// when the time is up. <see cref="Watches"/> checks the content.
+/// </summary>
+internal sealed class WaitAnswers(CommitHistory history) : IJudge
+{
+    // What each state machine has applied, when it reported that, and what it had applied before that moment.
+    private readonly PerServer<(LogIndex Through, MonoTime At, LogIndex Earlier)> _applied = new(_ => default);
+
+    /// <inheritdoc/>
+    public string Name => "wait-answers";
+
+    /// <inheritdoc/>
+    /// <remarks>A state machine that publishes nothing has no readers.</remarks>
+    public bool? HasJudged { get; private set; }
+
+    /// <summary>Records that a server learns how far its state machine is.</summary>
+    public void NoteApplied(int server, LogIndex through, MonoTime now) =>
+        _applied[server] = (through, now, AppliedBefore(server, now));
+
+    /// <inheritdoc/>
+    public void Stopped(int server) => _applied[server] = default;
+
+    /// <inheritdoc/>
+    public string? Decided(TakenRequest taken, ServerReply reply)
+    {
+        HasJudged = true;
+        WatchReply watched = (WatchReply)reply;
+        LogIndex? awaited = taken.Request switch
+        {
+            WaitForIndexRequest wait when wait.Index <= watched.Through => wait.Index,
+            _ => watched.Batches is [var first, ..] ? first.Index : null,
+        };
+        if (awaited is null && !watched.IsLost && taken.Waited < taken.Server.Options.RequestTimeout)
+        {
+            return "the caller has nothing of what it waits for";
+        }
+
+        // After a restore, callers count indexes differently.
+        bool isOverdue = taken.Waited > Duration.Zero && history.Restores.Committed.Count == 0
+            && awaited <= AppliedBefore(taken.Server.Number, taken.Now);
+        return isOverdue ? $"it had applied index {awaited} earlier" : null;
+    }
+
+    private LogIndex AppliedBefore(int server, MonoTime now) =>
+        _applied[server].At < now ? _applied[server].Through : _applied[server].Earlier;
+}

@@ -1,0 +1,46 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Tests.Checkers;
+
+/// <summary>Tests that default worlds send every kind of request, and that a checker judges its replies.</summary>
+public sealed class EveryRequestTests
+{
+    private const ulong SeedsMax = 100;
+
+    // Goal: every type of request has a row, and every judge of a row watches default worlds.
+    [Fact]
+    public void Every_type_of_request_has_a_judge()
+    {
+        IEnumerable<string> types = typeof(ServerRequest).Assembly.GetTypes()
+            .Where(type => type.IsSubclassOf(typeof(ServerRequest)) && !type.IsAbstract).Select(type => type.Name);
+        Assert.Equal(types.Order(), RequestKinds.All.Select(kind => kind.Request.Name).Distinct().Order());
+
+        HashSet<string> checkers = [.. SimWorld.Swarm(1).Checkers.Select(checker => checker.Name)];
+        Assert.All(RequestKinds.All, kind => Assert.NotEmpty(kind.Judges));
+        Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.Judges.ToHashSet()));
+    }
+
+    // Goal: in a few default worlds, leaders and followers receive each kind and serve it, and all of its judges compare
+    // something. A kind that names a server or a session is refused, too.
+    [Fact]
+    public void Default_worlds_send_and_judge_every_kind()
+    {
+        Dictionary<string, KindUse> missing = RequestKinds.All.ToDictionary(kind => kind.Name, Required);
+        for (ulong seed = 1; seed <= SeedsMax && missing.Values.Any(use => use != KindUse.None); seed++)
+        {
+            SimWorld world = SimWorld.Swarm(seed);
+            SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
+            foreach (RequestKind kind in RequestKinds.All.Where(kind => kind.Judges.All(result.Judged.GetValueOrDefault)))
+            {
+                missing[kind.Name] &= ~world.Replies!.UseOf(kind);
+            }
+        }
+
+        Assert.DoesNotContain(missing, kind => kind.Value != KindUse.None);
+    }
+
+    private static KindUse Required(RequestKind kind) => KindUse.AtLeader | KindUse.Served
+        | (kind.Request == typeof(ReadIndexRequest) ? KindUse.None : KindUse.AtFollower)
+        | (kind.IsWrite && kind.Refusals.Length > 0 ? KindUse.Refused : KindUse.None);
+}
