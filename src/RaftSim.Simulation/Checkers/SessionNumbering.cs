@@ -33,9 +33,14 @@ internal sealed class SessionNumbering(int window)
         ulong number = _commands[at].Number > 0 ? _commands[at].Number : ++_last;
         _commands[at] = (call, number);
         SessionNumber due = new(session, number, Oldest);
-        if (given != due || number - Oldest >= (ulong)window)
+        if (given != due)
         {
-            throw SessionAttempts.Violation($"with a window of {window} sends {given} for {due}");
+            throw SessionAttempts.Violation($"sends {given} in place of {due}");
+        }
+
+        if (number - Oldest >= (ulong)window)
+        {
+            throw SessionAttempts.Violation($"with a window of {window} sends number {number} while {Oldest} is open");
         }
     }
 

@@ -7,11 +7,12 @@ namespace RaftSim.Simulation;
 internal sealed class Crowds(ulong seed, bool areOn)
 {
     private const int Size = 5;
+    private const int RequestPart = 0;
 
     private readonly Draw _draw = Draw.Of(seed, Concern.Crowd);
 
     /// <summary>Returns the draws that a request shares with its crowd; null if it comes alone.</summary>
-    public Draw? Of(ulong request) => CrowdOf(request)?.At(0);
+    public Draw? Of(ulong request) => CrowdOf(request)?.At(RequestPart);
 
     /// <summary>The same, but only if the whole crowd makes the same kind of request.</summary>
     public Draw? KindOf(ulong request) => CrowdOf(request)?.PerMille(CrowdKey.IsAlike, 600) == true ? Of(request) : null;

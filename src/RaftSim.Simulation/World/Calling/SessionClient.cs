@@ -6,6 +6,8 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SessionClient(SimWorld world)
 {
+    private const int SessionPart = 0;
+
     private SimSession? _session;
 
     /// <summary>Takes a turn. A new session asks <paramref name="server"/> first.</summary>
@@ -13,7 +15,7 @@ internal sealed class SessionClient(SimWorld world)
     {
         if (_session is null or { IsOver: true })
         {
-            _session = new SimSession(world, draw.At(0), server);
+            _session = new SimSession(world, draw.At(SessionPart), server);
             _session.Open();
             return;
         }

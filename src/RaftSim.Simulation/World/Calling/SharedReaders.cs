@@ -9,6 +9,8 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 {
+    private const int NextRoundPart = 0;
+
     private static readonly Duration _givesUpAfter = Duration.Milliseconds(2);
 
     private readonly ReadRounds<SimServer, Round> _rounds = new(static server => new Round(server));
@@ -77,7 +79,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
         {
             if (_rounds.Next() is { } next)
             {
-                Send(next, round.Draw.At(0));
+                Send(next, round.Draw.At(NextRoundPart));
             }
         });
     }

@@ -9,6 +9,8 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SimSession
 {
+    private const int LinkPart = 0;
+
     private readonly SimWorld _world;
     private readonly int _firstServer;
     private readonly int _window;
@@ -32,7 +34,7 @@ internal sealed class SimSession
         _repeatFor = Duration.Milliseconds(RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)]);
         _keepsAlive = draw.PerMille(SessionKey.KeepsAlive, 300);
         _session = new SessionCalls(world.ServerCount, lifetime, _repeatFor, _window);
-        _link = new SessionLink(world, draw.At(0));
+        _link = new SessionLink(world, draw.At(LinkPart));
         _numbering = new SessionNumbering(_window);
         _lasts = new SessionsLast(lifetime, world.Options.DriftPpmMax);
     }
@@ -179,7 +181,7 @@ internal sealed class SimSession
 
         foreach (SessionCall admitted in _session.End(call.State))
         {
-            Attempt(_calls.Single(waiting => waiting.State == admitted));
+            Attempt(_calls.First(waiting => waiting.State == admitted));
         }
 
         _numbering.Rests();
