@@ -218,4 +218,7 @@ public enum FaultKind : byte
 
     /// <summary>Operators save the replicated state part by part, several at once.</summary>
     Save,
+
+    /// <summary>Servers of other clusters, and servers with wrong settings, meet a cluster in a world of its own.</summary>
+    Strangers,
 }

@@ -24,7 +24,7 @@ public sealed partial class SimNetwork
     internal SentHandler? Offered { get; init; }
 
     /// <summary>Called when a server reports that its messages to an address reach the wrong server.</summary>
-    internal Action<int, ServerAddress>? Rerouted { get; init; }
+    internal Action<int, ServerAddress>? Rerouted { get; set; }
 
     /// <summary>Decides whether a fault that was drawn for a message takes place. Null: it always does.</summary>
     internal NoiseHandler? Decided { get; init; }

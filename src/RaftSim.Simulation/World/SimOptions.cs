@@ -94,6 +94,12 @@ public sealed record SimOptions
     internal bool IsChecked { get; init; } = true;
 
     /// <summary>
+    /// Whether the servers of a world that is not <see cref="IsChecked"/> may form several clusters. Their logs are then not
+    /// compared, and <see cref="CheckersOf"/> watches them.
+    /// </summary>
+    internal bool HasSeveralClusters { get; init; }
+
+    /// <summary>
     /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a value is out of
     /// range, here or in the options of the network or the disk.
     /// </summary>

@@ -183,6 +183,7 @@ public sealed partial class SimWorld
     {
         _hash.Add(from);
         _hash.Add(_digest.Of(envelope));
+        _announcements!.Offered(from, envelope);
     }
 
     private void Take(SimServer server, in ServerInput input) => Take(server, new ReadOnlySpan<ServerInput>(in input));
@@ -300,6 +301,7 @@ public sealed partial class SimWorld
         Replies?.Stepped(server);
 
         // The state of autopilot may have changed although that of Raft has not.
+        KeptStatus? before = server.IsObserved ? server.Kept : null;
         if (!TryObserve(server) && server.IsObserved && Options.IsChecked)
         {
             _health.Look(server.Number, server.Status, server.Log);
@@ -307,6 +309,7 @@ public sealed partial class SimWorld
 
         if (server.IsObserved)
         {
+            _announcements?.Stepped(server, before, inputs);
             Record?.Stepped(server);
             Jobs?.Stepped(server);
         }

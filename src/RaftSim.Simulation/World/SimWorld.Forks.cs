@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-// Other worlds that continue from copies of this world's data folders.
+// Other worlds that are part of this world's run.
 public sealed partial class SimWorld
 {
     /// <summary>
@@ -35,6 +35,20 @@ public sealed partial class SimWorld
         RaftStatus committed = Unknown with { Commit = replicas[0].LastIndex };
         fork._history.Observe(new(0, 0, default, Unknown, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
         return fork;
+    }
+
+    /// <summary>Creates a calm world whose servers are down, have empty disks, and may form several clusters.</summary>
+    internal static SimWorld ForSeveralClusters(ulong seed, int servers, bool encodesMessages, IChecker judge)
+    {
+        SimWorld world = new(seed, servers, new SimOptions
+        {
+            EncodesMessages = encodesMessages,
+            IsChecked = false,
+            HasSeveralClusters = true,
+            CheckersOf = _ => [judge],
+        });
+        Array.ForEach(world._servers, server => world.Wipe(server.Number));
+        return world;
     }
 
     /// <summary>Makes the run of a fork part of this world's hash.</summary>

@@ -10,6 +10,7 @@ namespace RaftSim.Simulation;
 public sealed partial class SimWorld
 {
     private Reconnections? _reconnections;
+    private Announcements? _announcements;
     private Liveness? _liveness;
     private LivenessUnderFaults? _livenessBefore;
     private bool _hasComparedStates;
@@ -187,10 +188,14 @@ public sealed partial class SimWorld
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
-        _reconnections = new Reconnections(this), .. StartJobs(), .. StartJudges(),
+        _reconnections = new Reconnections(this), .. StartJobs(), .. StartJudges(), .. CheckersOfEachServer(),
         .. Options.OldRelease is { } old ? [new OldReleases(this, old.Level)] : Array.Empty<IChecker>(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,
     ];
+
+    // These judge each server alone, so they also work in a world with several clusters.
+    private IChecker[] CheckersOfEachServer() =>
+        [new Lanes(), _announcements = new Announcements(this), new TrueEvents(number => At(number).Node!)];
 
     private Duration TimeoutOf(int server) => _servers[server].Options.ElectionTimeout;
 

@@ -74,6 +74,7 @@ public sealed partial class SimWorld
             SkipCommands = server.SkipCommands ?? server.Options.SkipCommands,
         };
         server.SkipCommands = null;
+        _announcements?.Started(server.Number, options);
         server.WallClockOrigin = options.WallClockOrigin;
         Guard(server, () => server.Node = new ServerNode(
             options,

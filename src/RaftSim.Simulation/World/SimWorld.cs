@@ -87,6 +87,8 @@ public sealed partial class SimWorld
         // The world itself reads what these three record.
         _checkers = Options.IsChecked
             ? [.. AllCheckers(shown), .. CheckersOfRecordsAndSaves(), .. Options.CheckersOf(this)]
+           
+            : Options.HasSeveralClusters ? [.. CheckersOfEachServer(), .. Options.CheckersOf(this)]
             : [_history, _elections, _times];
         _listeners = new Listeners(_checkers);
         _listenersOfCopies = new Listeners([.. _checkers.Where(SeesCopies)]);
@@ -270,7 +272,7 @@ public sealed partial class SimWorld
     {
         Options = Options.Network,
         EncodesMessages = Options.EncodesMessages,
-        Offered = Options.IsChecked ? NoteSent : null,
+        Offered = Options.IsChecked || Options.HasSeveralClusters ? NoteSent : null,
         Rerouted = (from, address) => _hash.Add(OutputDigest.Of(address.ToString(), (ulong)from)),
         Watched = Observe,
         Decided = Affects,

@@ -14,6 +14,7 @@ public sealed class EveryCheckerTests
     private static readonly SortedDictionary<string, Type> Tripped = new(StringComparer.Ordinal)
     {
         ["all-follow"] = typeof(LivenessUnderFaultsTests),
+        ["announcements"] = typeof(ServerTalkTests),
         ["autopilot-safety"] = typeof(AutopilotCheckerTests),
         ["batches"] = typeof(CallingCheckerTests),
         ["callers-answered"] = typeof(CallersAnsweredTests),
@@ -33,6 +34,7 @@ public sealed class EveryCheckerTests
         ["health-truth"] = typeof(AutopilotCheckerTests),
         ["join-answers"] = typeof(FalseAnswerTests),
         ["known-commands"] = typeof(MalformedCommandTests),
+        ["lanes"] = typeof(ServerTalkTests),
         ["leader-append-only"] = typeof(RaftCheckerTests),
         ["leader-completeness"] = typeof(RaftCheckerTests),
         ["linearizability"] = typeof(LinearizabilityTests),
@@ -43,6 +45,7 @@ public sealed class EveryCheckerTests
         ["liveness-under-faults"] = typeof(LivenessUnderFaultsTests),
         ["log-matching"] = typeof(RaftCheckerTests),
         ["log-memory"] = typeof(PagedLogTests),
+        ["meetings"] = typeof(MeetingTests),
         ["never-struck"] = typeof(SwarmTests),
         ["no-exceptions"] = typeof(BrokenWorldTests),
         ["no-fatal"] = typeof(PlantedDefectTests),
@@ -82,6 +85,7 @@ public sealed class EveryCheckerTests
         ["tolerance-kept"] = typeof(PolicyActsTests),
         ["transfer-answers"] = typeof(FalseAnswerTests),
         ["true-answers"] = typeof(FalseAnswerTests),
+        ["true-events"] = typeof(ServerTalkTests),
         ["upgrade-ends"] = typeof(PlantedDefectTests),
         ["voters-replaced"] = typeof(PolicyActsTests),
         ["votes-given"] = typeof(VotesGivenTests),

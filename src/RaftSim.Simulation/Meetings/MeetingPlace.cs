@@ -1,0 +1,143 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Meetings;
+
+/// <summary>
+/// A calm world of its own, in which servers start with any settings and may form several clusters. It judges what operators
+/// see: each refusal must be expected, and be reported once.
+/// </summary>
+internal sealed class MeetingPlace : IChecker
+{
+    /// <summary>The number of servers.</summary>
+    public const int Size = 5;
+
+    /// <summary>Enough for a few messages and syncs, and far too short for a retry.</summary>
+    public static readonly Duration Soon = Duration.Milliseconds(150);
+
+    // Several times as many as a server needs that asks all others at every interval.
+    private const int AnnouncementsPerSecondMax = 60;
+
+    private readonly ServerOptions[] _usual;
+    private readonly List<(int Server, int Incarnation, ServerEvent Event)> _events = [];
+    private readonly List<ReasonCode> _expected = [];
+    private readonly PerServer<(long Second, int Count)> _announced = new(_ => default);
+
+    /// <summary>Creates a world whose servers are down and have empty disks.</summary>
+    public MeetingPlace(Prng random)
+    {
+        Random = random;
+        World = SimWorld.ForSeveralClusters(random.NextUInt64(), Size, random.Chance(1, 2), this);
+        World.Network.Rerouted = (server, address) => Rerouted.Add((server, address));
+        _usual = [.. Enumerable.Range(0, Size).Select(server => World.At(server).Options)];
+    }
+
+    /// <inheritdoc/>
+    public string Name => "meetings";
+
+    public SimWorld World { get; }
+
+    public Prng Random { get; }
+
+    /// <summary>The addresses for which servers have asked their transports to try another record.</summary>
+    public List<(int Server, ServerAddress Address)> Rerouted { get; } = [];
+
+    public Duration Interval => _usual[0].AnnounceInterval;
+
+    public Duration FailureTimeout => _usual[0].FailureTimeout;
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        (int, int, ServerEvent) seen = (server, World.At(server).Incarnation, raised);
+        if (raised.Kind == ServerEventKind.Refused && (!_expected.Contains(raised.Code.Reason) || _events.Contains(seen)))
+        {
+            throw new ViolationException(Name, $"server {server} reports a refusal again, or without a cause: {raised.Text}");
+        }
+
+        _events.Add(seen);
+    }
+
+    /// <inheritdoc/>
+    public void Sent(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Kind != ServerMessageKind.Announcement)
+        {
+            return;
+        }
+
+        long second = World.Now.Nanos / Duration.Seconds(1).Nanos;
+        _announced[server] = (second, _announced[server].Second == second ? _announced[server].Count + 1 : 1);
+        if (_announced[server].Count > AnnouncementsPerSecondMax)
+        {
+            throw new ViolationException(Name, $"server {server} floods the others with announcements");
+        }
+    }
+
+    /// <summary>Starts a server, or starts it again, with a list of servers and any other settings.</summary>
+    public void Start(int server, IEnumerable<int> listed, Func<ServerOptions, ServerOptions>? change = null)
+    {
+        World.Kill(server);
+        ServerOptions options = _usual[server] with
+        {
+            Address = World.AddressOf(server),
+            Peers = [.. listed.Select(peer => new ListedPeer($"s{peer}", World.AddressOf(peer)))],
+        };
+        World.At(server).Options = change?.Invoke(options) ?? options;
+        World.Restart(server);
+        Await(() => World.At(server).IsObserved, Soon, $"server {server} does not start");
+    }
+
+    /// <summary>Lets a random time pass, so that the timers of the servers are in any phase.</summary>
+    public void Idle() => World.RunFor(new Duration((long)Random.Below((ulong)Interval.Nanos)));
+
+    /// <summary>Returns one of some servers.</summary>
+    public int AnyOf(int[] servers) => servers[Random.Below((ulong)servers.Length)];
+
+    /// <summary>Allows refusals for a reason from now on.</summary>
+    public void Expect(ReasonCode reason) => _expected.Add(reason);
+
+    /// <summary>Returns whether a server has raised an event since its last start.</summary>
+    public bool HasReported(int server, EventAction action, EventPhase phase, ReasonCode reason = ReasonCode.None) =>
+        _events.Exists(one => (one.Server, one.Incarnation) == (server, World.At(server).Incarnation)
+            && one.Event.Code == new EventCode(action, phase, reason));
+
+    /// <summary>Requires that a server reports a refusal in time, or has done so.</summary>
+    public void AwaitRefusal(int server, EventAction action, ReasonCode reason, Duration within) => Await(
+        () => HasReported(server, action, EventPhase.Refused, reason), within, $"server {server} does not report {reason}");
+
+    /// <summary>Returns whether a server follows a leader, or is one, and is in that one's configuration with its disk.</summary>
+    public bool IsMember(int server, int leader) => World.At(leader).Status.Role == RaftRole.Leader
+        && World.At(server).Status.Leader == World.At(leader).Status.Self && IsConfigured(server, leader);
+
+    /// <summary>Returns whether the configuration of a server has another one, with its disk.</summary>
+    public bool IsConfigured(int server, int by) =>
+        World.At(by).Status.Configuration.TryFind(World.At(server).Status.Self, out ConfiguredServer member)
+        && member.Disk == World.DiskOf(server);
+
+    /// <summary>Returns whether a server has no log.</summary>
+    public bool IsEmpty(int server) => World.At(server).Status.LastIndex == LogIndex.Zero;
+
+    /// <summary>Returns the reply to a request, which must come in time.</summary>
+    public ServerReply ReplyTo(SimRequest request, Duration within)
+    {
+        Await(() => request.Reply is not null, within, $"server {request.Server} does not answer");
+        return request.Reply!;
+    }
+
+    /// <summary>Runs the world until something is true, which must be in time.</summary>
+    public void Await(Func<bool> condition, Duration within, string otherwise) =>
+        Require(World.RunUntil(condition, within), $"{otherwise} within {within}");
+
+    /// <summary>Runs the world for a time in which something must not be true.</summary>
+    public void Forbid(Func<bool> condition, Duration span, string what) => Require(!World.RunUntil(condition, span), what);
+
+    public void Require(bool isSo, string otherwise)
+    {
+        if (!isSo)
+        {
+            World.Fail(Name, otherwise);
+        }
+    }
+}
