@@ -30,6 +30,9 @@ internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftSt
 /// <param name="history">The committed log.</param>
 internal sealed class LeaderJobs(CommitHistory history) : IChecker
 {
+    // Every step of a leader looks at the latest runs, so a long simulation must not keep all.
+    private const int RunsKept = 16;
+
     private readonly List<Run> _runs = [];
 
     /// <inheritdoc/>
@@ -90,6 +93,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
         }
 
         _runs.Add(new Run(seen.Status.Term, seen.FencingNumber, now));
+        _runs.RemoveRange(0, Math.Max(0, _runs.Count - RunsKept));
     }
 
     private void Require(bool isSo, in JobSight seen, string otherwise)

@@ -129,6 +129,9 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         // The state repeats the answer to the last command.
         const int answerBytes = 2 * sizeof(ulong);
         FollowRestores(index);
+
+        // An alarm may precede it.
+        state = state.Length == sizeof(long) + TallyMachine.StateBytes ? state[sizeof(long)..] : state;
         return state.Length == TallyMachine.StateBytes && state[answerBytes..].SequenceEqual(state[..^answerBytes])
             && (AnswersMayDiffer || TraceHash.Of(state[..answerBytes], 0) == ResultAt(PlaceOf(index), answerBytes));
     }
@@ -256,7 +259,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
     {
         _result.ResetWrittenCount();
         _tally.Apply(observation.Entry, _result);
-        if (IsTally && !observation.Result.Span.SequenceEqual(_result.WrittenSpan))
+        if (IsTally && !AnswersMayDiffer && !observation.Result.Span.SequenceEqual(_result.WrittenSpan))
         {
             throw new ViolationException(Name, $"server {observation.Server} answered index {observation.Entry.Index} with a "
                 + "result that differs from the committed log");

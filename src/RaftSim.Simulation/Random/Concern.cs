@@ -27,4 +27,5 @@ internal enum Concern : byte
     StateFolder = 51,
     CalmAnswers = 60,
     OldRelease = 70,
+    Services = 95,
 }

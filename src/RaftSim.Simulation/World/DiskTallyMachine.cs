@@ -6,9 +6,10 @@ namespace RaftSim.Simulation;
 
 /// <summary>A <see cref="TallyMachine"/> that keeps its state in simulated files.</summary>
 /// <param name="syncDelay">How long it takes to sync in the background; zero if <see cref="Persist"/> syncs.</param>
-internal sealed class DiskTallyMachine(Duration syncDelay) : IDiskStateMachine
+/// <param name="features">What it does besides counting.</param>
+internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures features = TallyFeatures.None) : IDiskStateMachine
 {
-    private readonly TallyMachine _tally = new() { Publishes = true };
+    public TallyMachine Tally { get; } = new() { Services = new(features) };
 
     /// <summary>The world sets it before the server starts.</summary>
     public TallyFolder Folder { get; set; } = null!;
@@ -19,11 +20,23 @@ internal sealed class DiskTallyMachine(Duration syncDelay) : IDiskStateMachine
 
     public string SnapshotName => nameof(TallyMachine);
 
+    public TimeSpan? WakeAt => Machine.WakeAt;
+
+    private IStateMachine Machine => Tally;
+
+    public void Wake(in AppliedEntry entry) => Machine.Wake(entry);
+
+    public void ValidateCommand(ReadOnlyMemory<byte> command) => Machine.ValidateCommand(command);
+
+    public ulong? GetStateChecksum() => Machine.GetStateChecksum();
+
+    public Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => Machine.BeginQuery(query);
+
     public byte[]? Open(string folder)
     {
         if (Folder.Last is { } stored)
         {
-            using ISnapshotSink sink = _tally.BeginRestore();
+            using ISnapshotSink sink = Tally.BeginRestore();
             sink.Write(stored.State);
             sink.Commit();
         }
@@ -31,22 +44,22 @@ internal sealed class DiskTallyMachine(Duration syncDelay) : IDiskStateMachine
         return Folder.Last?.Checkpoint;
     }
 
-    public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _tally.Apply(entry, result);
+    public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Tally.Apply(entry, result);
 
-    public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => _tally.Query(query, result);
+    public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Tally.Query(query, result);
 
     public void Persist(LogIndex index, byte[] checkpoint) => Write(index, checkpoint, SyncDelay);
 
-    public ISnapshotSource Capture() => _tally.Capture();
+    public ISnapshotSource Capture() => Tally.Capture();
 
-    public IDiskSnapshotSink BeginRestore() => new Sink(this, _tally.BeginRestore());
+    public IDiskSnapshotSink BeginRestore() => new Sink(this, Tally.BeginRestore());
 
     public void Dispose() { }
 
     private void Write(LogIndex index, byte[] checkpoint, Duration delay)
     {
-        using ISnapshotSource source = _tally.Capture();
-        byte[] state = new byte[TallyMachine.StateBytes];
+        using ISnapshotSource source = Tally.Capture();
+        byte[] state = new byte[Tally.Services.SavedBytes + TallyMachine.StateBytes];
         source.Read(state);
         Folder.Write(index, state, checkpoint, delay);
     }

@@ -14,6 +14,7 @@ internal sealed class SimJobs
 
     private static readonly Duration _gap = Duration.Milliseconds(200);
     private static readonly Duration _patience = Duration.Seconds(30);
+    private static readonly Duration _near = Duration.Milliseconds(3);
 
     private readonly SimWorld _world;
     private readonly Func<ulong, byte[]> _command;
@@ -68,12 +69,22 @@ internal sealed class SimJobs
         }
     }
 
-    /// <summary>Lets the world run, after the faults, until the leader runs the job.</summary>
+    /// <summary>Lets the world run, after the faults, until the leader runs the job. Its tenure must then be extended.</summary>
     public void RequireRun()
     {
         if (!_world.RunUntil(() => _world.Leader is int leader && FencingNumberOf(leader) is not null, _patience))
         {
             _world.Fail(_checker.Name, $"no leader runs its job after {_patience} without faults");
+        }
+
+        // On a slow network, a confirmation may come too late without any fault.
+        SimServer server = _world.At(_world.Leader!.Value);
+        (Run run, Term term) = (_runs[server.Number]!, server.Status.Term);
+        if (_world.Options.Network.DelayMean <= _near
+            && _world.RunUntil(() => !run.IsInterested, server.Options.ElectionTimeout * 2)
+            && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.Until)
+        {
+            _world.Fail(_checker.Name, $"the tenure of server {server.Number} has run out, although nothing disturbs it");
         }
     }
 

@@ -129,7 +129,7 @@ public sealed partial class SimWorld
                 $"disk operations {Options.Disk.OperationMin.Rounded()} to {Options.Disk.OperationMax.Rounded()}"),
             string.Create(culture, $"syncs {Options.Disk.SyncMin.Rounded()} to {Options.Disk.SyncMax.Rounded()}"),
             (Options.Disk.CopiesOnWrite ? "copy-on-write disks" : "disks that overwrite in place") + DescribeStateOnDisk(),
-            string.Create(culture, $"mean apply time {Options.ApplyMean.Rounded()}"),
+            string.Create(culture, $"mean apply time {Options.ApplyMean.Rounded()}") + DescribeServices(),
             string.Create(culture, $"mean step time {Options.StepMean.Rounded()}"),
             string.Create(culture, $"clock drift up to {Options.DriftPpmMax} ppm"),
             $"wall clock skew up to {Options.WallSkewMax.Rounded()}",
@@ -157,6 +157,12 @@ public sealed partial class SimWorld
         IDiskStateMachine => ", states on disk",
         _ => "",
     };
+
+    private string DescribeServices() =>
+        (TallyServices.Of(Validator) is { Features: not TallyFeatures.None and var used }
+            ? $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.Kebab))}"
+            : "")
+        + (Jobs is null ? "" : ", a job on the leader");
 
     private string DescribeShape()
     {

@@ -1,4 +1,5 @@
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Drills;
 using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Timing;
@@ -67,7 +68,7 @@ public sealed partial class SimWorld
             Begin(duration);
 
             // A fatal command stops a cluster until all of its servers are back.
-            bool isLive = _work.Writes && HasEveryRequest && Options.FatalCommand is null;
+            bool isLive = _work.Writes && HasEveryRequest && (Options.FatalCommand is null || !HasOwnCommands);
             _underFaults = _livenessBefore = isLive ? new LivenessUnderFaults(this) : null;
             RunFor(duration);
             _times.End();
@@ -105,6 +106,10 @@ public sealed partial class SimWorld
             RequireStrikes();
             RequireTimes();
             RequireCalmAnswers();
+            foreach (Drill drill in _liveness is null ? [] : _checkers.OfType<Drill>())
+            {
+                drill.Run();
+            }
         }
         catch (SimulationFailedException)
         {

@@ -80,7 +80,6 @@ public sealed partial class SimWorld
             EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 500) && Has(SwarmTraits.Messages),
             DriftPpmMax = driftPpmMax,
             WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
-            StateMachine = () => new TallyMachine { Publishes = true },
             Newcomers = shape.Newcomers,
             NewcomersJoin = shape.NewcomersJoin,
             Configure = (server, options) => shape.Dress(server, Configure(options)),
@@ -102,7 +101,9 @@ public sealed partial class SimWorld
         bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.Suits(options, adjusted, plan);
         bool hasOwnMachine = adjusted.StateMachine != options.StateMachine;
         SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, hasOwnMachine) : adjusted;
-        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : limited)
+        bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.Suit(options, adjusted, plan);
+        SimOptions served = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
+        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : served)
         {
             _isSwarm = true,
             _isAdjusted = !ReferenceEquals(adjusted, options),

@@ -34,7 +34,7 @@ public enum SwarmTraits
     /// <summary>Leases for reads; off by default.</summary>
     Leases = 1 << 6,
 
-    /// <summary>Callers with sessions; off by default.</summary>
+    /// <summary>Callers with sessions, and the other services for state machines, such as wakes; off by default.</summary>
     Sessions = 1 << 7,
 
     /// <summary>Ids that are given to servers; by default they are drawn.</summary>

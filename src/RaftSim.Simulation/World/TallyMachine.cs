@@ -22,13 +22,26 @@ public sealed class TallyMachine : IStateMachine
     /// <summary>The beginning of the commands that require version 1.</summary>
     internal static ReadOnlySpan<byte> UpgradedPrefix => "version 1:"u8;
 
-    /// <summary>Whether one command in 16 publishes an event, so that callers have something to watch.</summary>
-    internal bool Publishes { get; init; }
-
     /// <summary>Whether this is version 1. It applies every command as version 0 does.</summary>
     internal bool IsUpgraded { get; init; }
 
+    /// <summary>What it does besides counting. Default: nothing.</summary>
+    internal TallyServices Services { get; init; } = new(TallyFeatures.None);
+
     int IStateMachine.CodeVersion => IsUpgraded ? 1 : 0;
+
+    TimeSpan? IStateMachine.WakeAt => Services.Alarm;
+
+    void IStateMachine.Wake(in AppliedEntry entry) => Services.Wake(entry);
+
+    void IStateMachine.ValidateCommand(ReadOnlyMemory<byte> command) => Services.Validate(command.Span);
+
+    ulong? IStateMachine.GetStateChecksum() => Services.Checksum(Hash);
+
+    Action<IBufferWriter<byte>>? IStateMachine.BeginQuery(ReadOnlyMemory<byte> query) =>
+        Services.Has(TallyFeatures.SlowQueries) && TraceHash.Of(query.Span, 0) % 2 == 0
+            ? new TallyMachine { Count = Count, Hash = Hash }.WriteTo
+            : null;
 
     int IStateMachine.RequiredVersion(ReadOnlyMemory<byte> command) =>
         IsUpgraded && command.Span.StartsWith(UpgradedPrefix) ? 1 : 0;
@@ -38,10 +51,11 @@ public sealed class TallyMachine : IStateMachine
     {
         Count++;
         Hash = TraceHash.Of(entry.Payload.Span, Prng.Hash(Hash, unchecked((ulong)entry.Time.UnixNanos)));
+        Services.Apply(entry, Hash);
         WriteTo(result);
-        if (Publishes && Hash % 16 == 0)
+        if (Services.Flaw != 0 && !Services.Has(TallyFeatures.Checksum))
         {
-            entry.Publish(BitConverter.GetBytes(Hash));
+            result.Write(BitConverter.GetBytes(Services.Flaw));
         }
     }
 
@@ -60,7 +74,7 @@ public sealed class TallyMachine : IStateMachine
             BinaryPrimitives.WriteUInt64LittleEndian(state.AsSpan(i + sizeof(ulong)), Hash);
         }
 
-        return new Source(state);
+        return new Source([.. Services.Save(), .. state]);
     }
 
     /// <inheritdoc/>
@@ -97,15 +111,16 @@ public sealed class TallyMachine : IStateMachine
 
         public void Verify()
         {
-            if (_state.WrittenCount != StateBytes)
+            int expected = machine.Services.SavedBytes + StateBytes;
+            if (_state.WrittenCount != expected)
             {
-                throw new FormatException($"the state has {_state.WrittenCount} bytes, not {StateBytes}");
+                throw new FormatException($"the state has {_state.WrittenCount} bytes, not {expected}");
             }
         }
 
         public void Commit()
         {
-            ReadOnlySpan<byte> state = _state.WrittenSpan;
+            ReadOnlySpan<byte> state = _state.WrittenSpan[machine.Services.SavedBytes..];
             ReadOnlySpan<byte> first = state[..(2 * sizeof(ulong))];
             for (int i = 0; i < StateBytes; i += first.Length)
             {
@@ -114,6 +129,7 @@ public sealed class TallyMachine : IStateMachine
                     "a restored snapshot must equal the captured one");
             }
 
+            machine.Services.Load(_state.WrittenSpan);
             machine.Count = BinaryPrimitives.ReadUInt64LittleEndian(first);
             machine.Hash = BinaryPrimitives.ReadUInt64LittleEndian(first[sizeof(ulong)..]);
         }

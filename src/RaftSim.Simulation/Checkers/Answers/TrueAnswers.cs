@@ -249,6 +249,7 @@ internal sealed class TrueAnswers : IChecker
                 || (taken.Kind.IsWrite && (taken.IsLate || HasBacklog(taken.Server, now))),
             ServerErrorKind.Refused => error.Reason == ReasonCode.CommandSkipped
                 || (taken.Request is ProposeRequest or QueryRequest && !_world.IsTally)
+                || (taken.Request is ProposeRequest one && KnownCommands.Objection(_world.Validator!, one.Payload) is not null)
                 || (taken.Request is ProposeRequest && _world.Options.UpgradedStateMachine is not null),
             _ => false,
         };

@@ -1,0 +1,77 @@
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Drills;
+using RaftSim.Simulation.Faults;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Draws the services that the built-in state machine of a world uses, and the drills that end its run.</summary>
+internal static class DrawnServices
+{
+    /// <summary>Returns whether a world has all faults, and neither a state machine nor callers of the user.</summary>
+    public static bool Suit(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
+        plan.IsSwarm && adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
+        && adjusted.StateMachine == drawn.StateMachine;
+
+    public static SimOptions AddTo(SimOptions options, ulong seed)
+    {
+        Draw draw = Draw.Of(seed, Concern.Services);
+        TallyFeatures features = Drawn(ServiceKey.Events, 600, TallyFeatures.Events)
+            | Drawn(ServiceKey.Wakes, 300, TallyFeatures.Wakes)
+            | Drawn(ServiceKey.Checksum, 500, TallyFeatures.Checksum)
+            | Drawn(ServiceKey.Validation, 250, TallyFeatures.Validation)
+            | Drawn(ServiceKey.SlowQueries, 250, TallyFeatures.SlowQueries)
+            | Drawn(ServiceKey.FatalCommand, 300, TallyFeatures.FatalCommand);
+        Duration? syncDelay = (options.StateMachine() as DiskTallyMachine)?.SyncDelay;
+        return options with
+        {
+            StateMachine = () => syncDelay is { } delay
+                ? new DiskTallyMachine(delay, features)
+                : new TallyMachine { Services = new(features) },
+            FatalCommand = features.HasFlag(TallyFeatures.FatalCommand) ? TallyServices.FatalCommand : options.FatalCommand,
+            LeaderJob = draw.PerMille(ServiceKey.Job, 250) ? static _ => [] : null,
+            CheckersOf = world => [.. options.CheckersOf(world), .. DrillsOf(world, features, draw)],
+        };
+
+        TallyFeatures Drawn(ushort key, int perMille, TallyFeatures feature) =>
+            draw.PerMille(key, perMille) ? feature : TallyFeatures.None;
+    }
+
+    // A cluster whose states differ is not healthy, so that drill is the last one.
+    private static IEnumerable<IChecker> DrillsOf(SimWorld world, TallyFeatures features, Draw draw)
+    {
+        if (features.HasFlag(TallyFeatures.Wakes) && draw.PerMille(ServiceKey.AlarmDrill, 500))
+        {
+            yield return new AlarmDrill(world);
+        }
+
+        if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.FloodDrill, 80))
+        {
+            yield return new FloodDrill(world, isByBytes: draw.PerMille(ServiceKey.FloodsBytes, 300));
+        }
+
+        if (features.HasFlag(TallyFeatures.FatalCommand))
+        {
+            yield return new SkipDrill(world, draw.At(ServiceKey.FatalCommand).Stream());
+        }
+
+        if (draw.PerMille(ServiceKey.DivergenceDrill, 200))
+        {
+            yield return new DivergenceDrill(world, draw.At(ServiceKey.DivergenceDrill).Stream());
+        }
+    }
+
+    private static class ServiceKey
+    {
+        public const ushort Events = 1;
+        public const ushort Wakes = 2;
+        public const ushort Checksum = 3;
+        public const ushort Validation = 4;
+        public const ushort SlowQueries = 5;
+        public const ushort FatalCommand = 6;
+        public const ushort Job = 7;
+        public const ushort AlarmDrill = 8;
+        public const ushort FloodDrill = 9;
+        public const ushort FloodsBytes = 10;
+        public const ushort DivergenceDrill = 11;
+    }
+}

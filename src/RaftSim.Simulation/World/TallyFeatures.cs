@@ -1,0 +1,26 @@
+namespace RaftSim.Simulation;
+
+/// <summary>The services of docs/SERVICES.md that a <see cref="TallyMachine"/> uses.</summary>
+[Flags]
+internal enum TallyFeatures
+{
+    None = 0,
+
+    /// <summary>It publishes events.</summary>
+    Events = 1 << 0,
+
+    /// <summary>Commands set an alarm, for which it wants to be woken.</summary>
+    Wakes = 1 << 1,
+
+    /// <summary>It has a checksum of its state.</summary>
+    Checksum = 1 << 2,
+
+    /// <summary>It refuses some commands of the workload as malformed.</summary>
+    Validation = 1 << 3,
+
+    /// <summary>Half of its queries run beside commands.</summary>
+    SlowQueries = 1 << 4,
+
+    /// <summary>It throws at <see cref="TallyServices.FatalCommand"/>.</summary>
+    FatalCommand = 1 << 5,
+}

@@ -1,0 +1,90 @@
+using System.Buffers;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Drills;
+
+namespace RaftSim.Simulation.Tests.Machines;
+
+/// <summary>Tests that the worlds of seeds use the services for state machines, and that their drills can fail.</summary>
+public sealed class DrillTests
+{
+    private const TallyFeatures Everything = TallyFeatures.Events | TallyFeatures.Wakes | TallyFeatures.Checksum
+        | TallyFeatures.Validation | TallyFeatures.SlowQueries | TallyFeatures.FatalCommand;
+
+    // Goal: every service and every drill occurs among the first seeds.
+    [Fact]
+    public void Default_worlds_use_every_service()
+    {
+        SimWorld[] worlds = [.. Enumerable.Range(1, 100).Select(static seed => SimWorld.Swarm((ulong)seed))];
+        TallyMachine[] machines = [.. worlds.Select(static world => world.Validator).OfType<TallyMachine>()];
+        Assert.All(
+            Enum.GetValues<TallyFeatures>().Skip(1),
+            feature => Assert.Contains(machines, machine => machine.Services.Has(feature)));
+        Assert.Contains(worlds, static world => world.Jobs is not null);
+        Assert.Equal(4, worlds.SelectMany(static world => world.Checkers.OfType<Drill>()).DistinctBy(one => one.Name).Count());
+    }
+
+    // Goal: the world of a user's state machine gets no job, no fatal command and no drill.
+    [Fact]
+    public void An_own_state_machine_is_left_alone() => Assert.All(Enumerable.Range(1, 30), static seed =>
+    {
+        SimWorld world = SimWorld.Swarm((ulong)seed, static options => options with { StateMachine = () => new TallyMachine() });
+        Assert.True(world.Options is { LeaderJob: null, FatalCommand: null });
+        Assert.Empty(world.Checkers.OfType<Drill>());
+    });
+
+    // Goal: each drill passes where its service works, and fails where nothing comes of it.
+    [Theory]
+    [InlineData("wakes")]
+    [InlineData("watches")]
+    [InlineData("same-skips")]
+    [InlineData("checksums")]
+    public void A_drill_notices_a_service_that_does_nothing(string name)
+    {
+        SimWorld working = Start(name, Everything, Duration.Seconds(2));
+        Drill drill = working.Checkers.OfType<Drill>().Single();
+        drill.Run();
+        Assert.True(drill.HasJudged);
+
+        // Checksums travel with autopilot's questions.
+        SimWorld broken = Start(name, TallyFeatures.Checksum, Duration.Seconds(name is "checksums" ? 100 : 2));
+        Assert.Throws<SimulationFailedException>(broken.Checkers.OfType<Drill>().Single().Run);
+        Assert.Equal(name, broken.Result.Violation?.Checker);
+    }
+
+    // Goal: a state machine notices a wake before its alarm, and a command that comes in place of the wake.
+    [Fact]
+    public void A_wake_at_a_wrong_time_is_found()
+    {
+        IStateMachine machine = new TallyMachine { Services = new(TallyFeatures.Wakes) };
+        AppliedEntry early = new(new(1), new(1), default, default, default) { Payload = TallyServices.AlarmCommand };
+        AppliedEntry due = early with { ClusterTime = TallyServices.LongAlarm };
+        machine.Apply(early, new ArrayBufferWriter<byte>());
+        Assert.Equal("wakes", Assert.Throws<ViolationException>(() => machine.Wake(early)).Checker);
+        Assert.Equal("wakes", Assert.Throws<ViolationException>(() => machine.Apply(due, new ArrayBufferWriter<byte>())).Checker);
+        machine.Wake(due);
+        Assert.Null(machine.WakeAt);
+    }
+
+    private static SimWorld Start(string drill, TallyFeatures features, Duration stateInterval)
+    {
+        SimWorld world = new(1, 3, new SimOptions
+        {
+            StateMachine = () => new TallyMachine { Services = new(features) },
+            FatalCommand = TallyServices.FatalCommand,
+            Configure = (_, options) => options with { AutopilotStateInterval = stateInterval },
+            CheckersOf = one =>
+            [
+                drill switch
+                {
+                    "wakes" => new AlarmDrill(one),
+                    "watches" => new FloodDrill(one, isByBytes: false),
+                    "same-skips" => new SkipDrill(one, new Prng(1)),
+                    _ => new DivergenceDrill(one, new Prng(1)),
+                },
+            ],
+        });
+        world.RunFor(Duration.Seconds(8));
+        return world;
+    }
+}
