@@ -11,6 +11,7 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class OperatorsServed(SimWorld world)
 {
     private const int TriesMax = 30;
+    private const int ServedPart = 1;
 
     private static readonly Duration _pause = Duration.Seconds(1);
     private static readonly Duration _patience = Duration.Seconds(60);
@@ -26,7 +27,7 @@ internal sealed class OperatorsServed(SimWorld world)
             return;
         }
 
-        Draw draw = Draw.Of(world.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(1);
+        Draw draw = Draw.Of(world.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(ServedPart);
         int first = draw.Below(ServedKey.Server, world.ServerCount);
         if (draw.PerMille(ServedKey.Dawdles, 60))
         {

@@ -37,7 +37,8 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
     {
         if (request is GetRecordsRequest or WriteRecordsRequest)
         {
-            _floors.Add(request, request.IsStale ? world.At(server).Current.HandedOut : history.Last);
+            bool isStale = request is GetRecordsRequest { Stale: true };
+            _floors.Add(request, isStale ? world.At(server).Current.HandedOut : history.Last);
         }
 
         if (request is WriteRecordsRequest write)
@@ -112,7 +113,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
             case WriteRecordsCommand command:
                 string write = Describe(command.Writes);
                 _counts.Settled(write);
-                bool isDone = Model.TryWrite(command.Writes, entry.Index, world.At(0).Options.StateLimits.RecordBytes);
+                bool isDone = Model.TryWrite(command.Writes, entry.Index, world.Servers[0].Options.StateLimits.RecordBytes);
                 _unreported.Add(entry.Index, (write, isDone));
                 break;
             case RestoreCommand when history.Restores.CompletedAt(entry.Index) is { } restored:

@@ -7,6 +7,8 @@ namespace RaftSim.Simulation.Faults;
 // before the save, and between the two.
 internal static class RestoreFaults
 {
+    private const int MannersPart = 0;
+
     // A leader waits 30 s for each step, so none of these pauses is too long, but two of them may be.
     private static readonly Duration _longPauseMin = Duration.Seconds(10);
     private static readonly Duration _longPauseMax = Duration.Seconds(23);
@@ -86,7 +88,7 @@ internal static class RestoreFaults
 
         // In half of the worlds operators do not interrupt each other, so that a restore can last until the leader drops it.
         private bool MustWait() =>
-            Draw.Of(strike.World.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(0).PerMille(Draw.OnlyValue, 500)
+            Draw.Of(strike.World.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(MannersPart).PerMille(Draw.OnlyValue, 500)
             && strike.World.Leader is int leader && strike.World.Node(leader).IsRestoring;
 
         private void Plan(LogIndex name)

@@ -8,6 +8,7 @@ namespace RaftSim.Simulation.Faults;
 // few names, so that they get in each other's way. After each write, a caller uses the token on another server.
 internal static class TokenFaults
 {
+    private const int CrowdPart = 0;
     private const int Names = 6;
     private const int ValueBytesMax = 40;
     private const int FilledBytesMax = 4_096;
@@ -47,7 +48,7 @@ internal static class TokenFaults
         }
     }
 
-    private static void Strike(FaultStrike strike) => Manage(strike, strike.Draw.At(0), strike.OnEffect);
+    private static void Strike(FaultStrike strike) => Manage(strike, strike.Draw.At(CrowdPart), strike.OnEffect);
 
     private sealed class Operator(FaultStrike strike, Draw draw, int name, Action written)
     {

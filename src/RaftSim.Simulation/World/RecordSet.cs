@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 internal sealed record RecordSet(ImmutableSortedDictionary<string, ClusterRecord> Records) : IRecordView<RecordSet>
 {
     /// <summary>No records.</summary>
-    public static RecordSet None { get; } = new(ImmutableSortedDictionary.Create<string, ClusterRecord>(StringComparer.Ordinal));
+    public static RecordSet None => new(ImmutableSortedDictionary.Create<string, ClusterRecord>(StringComparer.Ordinal));
 
     /// <inheritdoc/>
     public RecordSet With(ClusterRecord record) => new(Records.SetItem(record.Name, record));

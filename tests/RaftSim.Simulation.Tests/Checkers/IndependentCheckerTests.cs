@@ -26,7 +26,7 @@ public sealed class IndependentCheckerTests
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsStarted", "ServerNode.get_Raft", "ServerNode.get_State",
         "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval", "ServerOptions.get_UncommittedEntriesMax",
-        "SnapshotMap.Decode",
+        "SessionMap.Decode", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];
 
