@@ -2,186 +2,152 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>A member of the cluster as its leader knows it.</summary>
+/// <summary>A member of the cluster.</summary>
 /// <param name="Id">The server's id.</param>
-/// <param name="What">The properties that it has announced; <see langword="null"/> if the leader has not heard them.</param>
-/// <param name="Votes">Whether it has a vote.</param>
-/// <param name="IsHealthy">Whether it is healthy.</param>
-/// <param name="IsAlive">Whether it answers.</param>
-internal sealed record Elector(ServerId Id, TrueServer? What, bool Votes, bool IsHealthy, bool IsAlive)
+/// <param name="Version">The version that decides upgrades; empty if the leader has not heard the server's properties.</param>
+/// <param name="Zone">Its zone; empty if it has none, or if zones are off.</param>
+/// <param name="IsReplica">Whether it must never vote.</param>
+internal sealed record Elector(ServerId Id, string Version, string Zone, bool IsReplica)
 {
-    /// <summary>Whether it has no vote, and has been healthy for long enough to get one.</summary>
-    public bool IsCandidate { get; init; }
+    public bool Votes { get; init; }
+
+    public bool IsAlive { get; init; } = true;
+
+    public bool IsHealthy { get; init; } = true;
+
+    /// <summary>Whether it has had its health for long enough to get a vote.</summary>
+    public bool IsStable { get; init; } = true;
+
+    /// <summary>Whether another member runs a newer version. <see cref="Electorate"/> sets this.</summary>
+    public bool IsBehind { get; init; }
+
+    public bool IsKnown => Version.Length > 0;
 
     public bool IsHealthyVoter => Votes && IsHealthy;
 
-    public bool IsDeadVoter => Votes && !IsHealthy;
+    public bool IsUnhealthyVoter => Votes && !IsHealthy;
+
+    public bool IsCandidate => !Votes && IsHealthy && IsStable && IsKnown && !IsReplica;
+
+    public bool IsReady => IsHealthyVoter || IsCandidate;
+
+    /// <summary>Returns a healthy, stable server without a vote.</summary>
+    public static Elector Of(ServerId id, TrueServer what, AutopilotConfig config) =>
+        new(id, what.VersionBy(config), what.ZoneBy(config), what.IsReplica);
 }
 
 /// <summary>
-/// The checkers' model of which servers should vote: now, and when an upgrade or a move is done. It uses no code of the
-/// policy. Source: docs/AUTOPILOT.md, "The whole policy".
+/// The members of a cluster at one moment, counted in the terms of docs/AUTOPILOT.md, "The whole policy". It plans
+/// nothing: the checkers state their rules with these numbers.
 /// </summary>
 internal sealed class Electorate
 {
-    private readonly Elector[] _members;
-    private readonly AutopilotConfig _config;
-
-    // The servers that may vote, and the same by version. A server of unknown version counts as newer.
-    private readonly Elector[] _eligible;
-    private readonly Elector[] _newer;
-    private readonly Elector[] _older;
-    private readonly bool _isUpgrading;
-
-    public Electorate(IEnumerable<Elector> members, AutopilotConfig config)
+    /// <param name="members">The members.</param>
+    /// <param name="leader">The leader.</param>
+    /// <param name="config">The settings.</param>
+    /// <param name="census">What <see cref="VoterCensus"/> has counted up to this configuration.</param>
+    public Electorate(IReadOnlyList<Elector> members, ServerId leader, AutopilotConfig config, Headcount census)
     {
-        _members = [.. members];
-        _config = config;
-
-        // A server that has no vote and has not announced its properties gets no vote until it does.
-        _eligible = Array.FindAll(_members, static one => one.What is { } what ? !what.IsReplica : one.Votes);
-
-        // A read replica may be the first to run the newest version. All others then wait for voters that run it, too.
-        string? newest = _members.Select(one => one.What?.VersionBy(config)).OfType<string>()
-            .Max(Comparer<string>.Create(Rulebook.CompareVersions));
-        _isUpgrading = !config.DisableUpgradeMigration && Array.Exists(_members, IsOlder);
-        _older = _isUpgrading ? Array.FindAll(_eligible, IsOlder) : [];
-        _newer = _isUpgrading ? Array.FindAll(_eligible, one => !IsOlder(one)) : _eligible;
-
-        bool IsOlder(Elector one) => one.What is { } what && Rulebook.CompareVersions(what.VersionBy(config), newest!) < 0;
+        string[] versions =
+        [
+            .. members.Where(static one => one.IsKnown).Select(static one => one.Version).Distinct(StringComparer.Ordinal)
+                .Order(Comparer<string>.Create(Rulebook.CompareVersions)),
+        ];
+        Newest = versions.LastOrDefault("");
+        string[] behind = Array.FindAll(versions, version => Rulebook.CompareVersions(version, Newest) < 0);
+        Config = config;
+        Members = [.. members.Select(one => one with { IsBehind = behind.Contains(one.Version, StringComparer.Ordinal) })];
+        Leader = Find(leader);
+        Voters = Array.FindAll(Members, static one => one.Votes);
+        Eligible = Array.FindAll(Members, static one => !one.IsReplica);
+        Older = Array.FindAll(Eligible, IsOlder);
+        Newer = Array.FindAll(Eligible, one => !IsOlder(one));
+        Zones = [.. ByZone(Eligible)];
+        Census = census.Continued(behind.Length > 0 ? $"{behind[0]} {Newest}" : null, Voters.Length);
     }
 
-    /// <summary>Returns why a server should get a vote now; empty if no vote is due.</summary>
-    /// <param name="votersBefore">The number of voters that an upgrade must keep, or less.</param>
-    public string WhyVoteIsDue(int votersBefore)
-    {
-        if (!_isUpgrading)
-        {
-            return WhyDueIn(_eligible) ?? WhySubstituteIsDue() ?? "";
-        }
+    public AutopilotConfig Config { get; }
 
-        if (Array.Exists(_members, static one => one.What is null))
-        {
-            return "";
-        }
+    public Elector[] Members { get; }
 
-        Elector[] ready = Array.FindAll(_newer, static one => one.IsCandidate || one.IsHealthyVoter);
-        bool areEnough = CanReplaceOlder(ready) && ready.Length >= Rulebook.VotersNeeded(ZonesOf(_older).Count());
-        return WhyDueInAnyVersion(votersBefore) ?? (areEnough ? WhyDueIn(_newer) : null) ?? "";
-    }
+    /// <summary>The leader; <see langword="null"/> if it is no member.</summary>
+    public Elector? Leader { get; }
 
-    /// <summary>
-    /// Returns the failure tolerance after all changes, if all servers stay as healthy as they are. In an upgrade it is the
-    /// smaller of two: it is unknown whether an older server loses its vote within its zone or to newer servers.
-    /// </summary>
-    /// <param name="demoted">The server that is losing its vote.</param>
-    public int FinalTolerance(ServerId demoted)
-    {
-        if (_older.Length == 0)
-        {
-            return ToleranceOf(_eligible, 0);
-        }
+    public Elector[] Voters { get; }
 
-        // Until the newer servers can take over, one of them loses its vote only to another one of its zone.
-        int within = ToleranceOf(_older.Concat(_newer.Where(static one => one.Votes)), 0);
-        bool isWithin = Array.Exists(_newer, one => one.Id == demoted)
-            && !CanReplaceOlder(Array.FindAll(_newer, static one => one.IsHealthy));
-        int outside = ZonesOf(_older).Except(ZonesOf(_newer), StringComparer.Ordinal).Count();
-        return isWithin ? within : Math.Min(within, ToleranceOf(_newer, outside));
-    }
+    /// <summary>All members except read replicas.</summary>
+    public Elector[] Eligible { get; }
 
-    // Whether these newer servers are as many as the older voters, and one is in each of their zones.
-    private bool CanReplaceOlder(Elector[] newer)
-    {
-        Elector[] voters = Array.FindAll(_older, static one => one.Votes);
-        return newer.Length >= voters.Length && !ZonesOf(voters).Except(ZonesOf(newer), StringComparer.Ordinal).Any();
-    }
+    /// <summary>The eligible members that an upgrade replaces.</summary>
+    public Elector[] Older { get; }
 
-    // Every server without a zone votes, and one healthy server of each zone.
-    private string? WhyDueIn(Elector[] pool)
-    {
-        foreach (Zone zone in ByZone(pool))
-        {
-            if (zone.Candidate is { } candidate && (zone.IsNone || zone.HealthyVoters == 0))
-            {
-                return zone.IsNone
-                    ? $"{candidate.Id} is stable"
-                    : $"{candidate.Id} is stable and zone {zone.Name} has no healthy voter";
-            }
-        }
+    /// <summary>The other eligible members: all of them outside of an upgrade, and those of unknown version.</summary>
+    public Elector[] Newer { get; }
 
-        return null;
-    }
+    /// <summary>The eligible members that have a zone, in ordinal order of the zones.</summary>
+    public IGrouping<string, Elector>[] Zones { get; }
 
-    private string? WhySubstituteIsDue()
-    {
-        Zone[] zones = [.. ByZone(_eligible).Where(static zone => !zone.IsNone)];
-        Zone[] lost = Array.FindAll(zones, static zone => zone.IsLost);
-        bool isDue = lost.Length > zones.Sum(static zone => zone.Substitutes)
-            && Array.Exists(zones, static zone => zone.Candidate is not null);
-        return isDue ? $"zone {lost[^1].Name} is lost and has no substitute" : null;
-    }
+    /// <summary>The newest version, even if only a read replica runs it.</summary>
+    public string Newest { get; }
 
-    // While there are fewer voters than before the upgrade, or none in a zone, a vote is due whatever the version.
-    private string? WhyDueInAnyVersion(int votersBefore)
-    {
-        bool areMissing = !ZonesOf(_eligible).Any()
-            && _eligible.Count(static one => one.Votes) < Rulebook.VotersNeeded(votersBefore);
-        foreach (Zone zone in ByZone(_eligible))
-        {
-            if (zone.Candidate is { } candidate && (zone.IsNone ? areMissing : zone.Healthy + zone.DeadVoters == 1))
-            {
-                return zone.IsNone
-                    ? $"{candidate.Id} is stable and voters are missing"
-                    : $"{candidate.Id} is stable and alone in zone {zone.Name}";
-            }
-        }
+    /// <summary>How many voters an upgrade must keep.</summary>
+    public Headcount Census { get; }
 
-        return null;
-    }
+    public int HealthyVoters => Voters.Count(static one => one.IsHealthy);
 
-    // The tolerance when the votes have moved to a pool. Zones outside of it are covered by the substitutes that they have.
-    private int ToleranceOf(IEnumerable<Elector> pool, int outside)
-    {
-        ILookup<bool, Zone> groups = ByZone(pool).ToLookup(static zone => zone.IsNone);
-        (IEnumerable<Zone> unzoned, IEnumerable<Zone> zones) = (groups[true], groups[false]);
-        int lost = zones.Count(static zone => zone.IsLost);
-        int healthy = unzoned.Sum(static zone => zone.Healthy) + zones.Count(static zone => zone.Healthy > 0)
-            + Math.Min(lost, zones.Sum(static zone => Math.Max(0, zone.Healthy - 1)))
-            + Math.Clamp(zones.Sum(static zone => zone.Substitutes) - lost, 0, outside);
-        int staying = unzoned.Sum(static zone => zone.DeadVoters) + zones.Where(static zone => zone.Healthy == 0)
-            .Sum(zone => zone.Members.Count(one => one.IsDeadVoter && (one.IsAlive || !_config.CleanupDeadServers)));
+    public int LiveVoters => Eligible.Count(static one => one is { Votes: true, IsAlive: true });
 
-        // MinQuorum may protect the other dead voters, too.
-        int going = _members.Count(static one => one.IsDeadVoter) - staying;
-        int spare = _members.Count(static one => one.Votes) - (int)Math.Min(_config.MinQuorum, int.MaxValue);
-        int voters = healthy + staying + going - Math.Clamp(spare, 0, going);
-        return Math.Max(0, healthy - Rulebook.Majority(voters));
-    }
+    public int OlderVoters => Older.Count(static one => one.Votes);
 
-    private IEnumerable<Zone> ByZone(IEnumerable<Elector> pool) => pool
-        .GroupBy(one => one.What?.ZoneBy(_config) ?? "", StringComparer.Ordinal)
-        .Select(static zone => new Zone(zone.Key, [.. zone]));
+    public int ReadyNewer => Newer.Count(static one => one.IsReady);
 
-    private IEnumerable<string> ZonesOf(Elector[] pool) =>
-        ByZone(pool).Where(static zone => !zone.IsNone).Select(static zone => zone.Name);
+    /// <summary>The votes that zones hold beyond their own.</summary>
+    public int Substitutes => Zones.Sum(static zone => Math.Max(0, zone.Count(static one => one.IsHealthyVoter) - 1));
 
-    // The servers of one zone or, with an empty name, all that have no zone.
-    private sealed record Zone(string Name, Elector[] Members)
-    {
-        public bool IsNone => Name.Length == 0;
+    public int LostZones => Zones.Count(IsLost);
 
-        public int Healthy => Members.Count(static one => one.IsHealthy);
+    public int ZonesWithoutVoter => Zones.Count(static zone => !zone.Any(static one => one.IsHealthyVoter));
 
-        public int HealthyVoters => Members.Count(static one => one.IsHealthyVoter);
+    /// <summary>Whether MinQuorum lets a voter go.</summary>
+    public bool IsAboveMinQuorum => (ulong)Voters.Length > Config.MinQuorum;
 
-        public int DeadVoters => Members.Count(static one => one.IsDeadVoter);
+    /// <summary>Whether there is a newer server for each older voter, and a ready one in each of their zones.</summary>
+    public bool MayTakeOver => Math.Max(ReadyNewer, Newer.Count(static one => one.Votes)) >= OlderVoters
+        && ByZone(Older.Where(static one => one.Votes)).All(zone => In(Newer, zone.Key).Any(static one => one.IsReady));
 
-        // The votes that the zone holds for other zones.
-        public int Substitutes => Math.Max(0, HealthyVoters - 1);
+    /// <summary>Whether the newer servers are due votes. Older zones that lack a voter may delay that.</summary>
+    public bool MustTakeOver => MayTakeOver && ReadyNewer >= Math.Max(OlderVoters, Rulebook.VotersNeeded(ByZone(Older).Count()));
 
-        public Elector? Candidate => Array.Find(Members, static one => one.IsCandidate);
+    /// <summary>Whether the newer servers are certainly enough to do without the older ones.</summary>
+    public bool AreEnough => MustTakeOver && (Zones.Length > 0 || ReadyNewer >= Rulebook.VotersNeeded(Census.Most));
 
-        public bool IsLost => Healthy == 0 && (DeadVoters > 0 || Array.TrueForAll(Members, static one => !one.IsAlive));
-    }
+    /// <summary>Whether a zone may have two voters because votes are moving to newer servers.</summary>
+    public bool AreVotesMoving => OlderVoters > 0 && MayTakeOver;
+
+    public bool HaveNewerMajority =>
+        Newer.Count(static one => one.IsHealthyVoter) >= Rulebook.Majority(Newer.Count(static one => one.Votes));
+
+    /// <summary>Returns the servers of one zone or, for an empty name, those without a zone.</summary>
+    public static IEnumerable<Elector> In(IEnumerable<Elector> servers, string zone) =>
+        servers.Where(one => string.Equals(one.Zone, zone, StringComparison.Ordinal));
+
+    /// <summary>Returns whether no server of a zone is healthy, and one of them votes or all are dead.</summary>
+    public static bool IsLost(IEnumerable<Elector> zone) =>
+        zone.All(static one => !one.IsHealthy) && (zone.Any(static one => one.Votes) || zone.All(static one => !one.IsAlive));
+
+    public Elector? Find(ServerId id) => Array.Find(Members, one => one.Id == id);
+
+    /// <summary>Returns the eligible members in the zone of a server; none if it has no zone.</summary>
+    public Elector[] ZoneOf(Elector server) => server.Zone.Length == 0 ? [] : [.. In(Eligible, server.Zone)];
+
+    /// <summary>Returns whether an upgrade replaces a server.</summary>
+    public bool IsOlder(Elector server) => server.IsBehind && !Config.DisableUpgradeMigration;
+
+    /// <summary>Returns whether most of the other voters are healthy.</summary>
+    public bool CanSpare(Elector voter) => HealthyVoters - (voter.IsHealthy ? 1 : 0) >= Rulebook.Majority(Voters.Length - 1);
+
+    private static IEnumerable<IGrouping<string, Elector>> ByZone(IEnumerable<Elector> servers) => servers
+        .Where(static one => one.Zone.Length > 0)
+        .GroupBy(static one => one.Zone, StringComparer.Ordinal)
+        .OrderBy(static zone => zone.Key, StringComparer.Ordinal);
 }

@@ -21,13 +21,16 @@ internal static class HealthArithmetic
         return state.Servers.All(one => one.Health.StableSince == SinceWhen(one, before, wall))
             && state.Healthy == state.Servers.All(one => one.Health.Healthy)
             && state.FailureTolerance == Math.Max(0, healthy - Rulebook.Majority(voters.Length))
-            && state.Voters.SequenceEqual(voters
-                .OrderByDescending(one => one.State == RaftState.Leader)
-                .ThenByDescending(one => one.Health.Healthy)
-                .ThenBy(one => one.Health.Healthy ? one.Health.StableSince.UnixNanos : -one.Health.StableSince.UnixNanos)
-                .ThenBy(one => one.Server.Id)
-                .Select(one => one.Server.Id));
+            && state.Voters.SequenceEqual(InOrder(voters).Select(one => one.Server.Id));
     }
+
+    /// <summary>Returns servers in the documented order of voters.</summary>
+    public static IEnumerable<AutopilotServerState> InOrder(IEnumerable<AutopilotServerState> servers) => servers
+        .OrderByDescending(one => one.State == RaftState.Leader)
+        .ThenByDescending(Rulebook.Votes)
+        .ThenByDescending(one => one.Health.Healthy)
+        .ThenBy(one => one.Health.Healthy ? one.Health.StableSince.UnixNanos : -one.Health.StableSince.UnixNanos)
+        .ThenBy(one => one.Server.Id);
 
     private static WallTime SinceWhen(AutopilotServerState one, AutopilotState? before, WallTime wall) =>
         before?.Find(one.Server.Id)?.Health is { } old && old.Healthy == one.Health.Healthy ? old.StableSince : wall;

@@ -29,6 +29,9 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
+    /// <summary>Receives each new state that has passed, unless the settings changed in the same step.</summary>
+    public Action<ShownState>? Shown { get; set; }
+
     /// <summary>
     /// Returns since when a leader's states have shown a server as healthy; null if the latest one does not.
     /// </summary>
@@ -215,6 +218,10 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         Require(server, state, status, log);
         run!.Note(state, status.Configuration, contacts.Look(server).Now);
         Hold(run, state);
+        if (settings.AsOf(status.Commit) is { } config && ReferenceEquals(config, settings.AsOf(_leading[server]!.Status.Commit)))
+        {
+            Shown?.Invoke(new(server, state, config, status, log));
+        }
     }
 
     // From now on the leader has this state, and no longer the one before.
@@ -299,7 +306,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
     private ViolationException Wrong(int server, string what) => new(Name, $"an autopilot state of server {server} {what}");
 
-    // Hashes what callers see of the health of the cluster and of each server. Other checkers cover upgrades and zones.
+    // Hashes what callers see of the cluster and of each server.
     private static ulong Gist(AutopilotState state)
     {
         ulong gist = Mix(0, state.FirstStateTime.UnixNanos, state.FailureTolerance, state.Healthy ? 1 : 0);
@@ -313,11 +320,20 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         {
             gist = Mix(Mix(gist, one.Server.Id.Value), one.Server.Address.Value);
             gist = Mix(gist, (long)one.Server.NodeStatus, (long)one.State, one.Health.Healthy ? 1 : 0);
-            gist = Mix(gist, one.Stats.LastContact.Nanos, one.Health.StableSince.UnixNanos, 0);
+            gist = Mix(gist, one.Stats.LastContact.Nanos, one.Health.StableSince.UnixNanos, (long)one.Server.NodeType);
+            gist = Mix(Mix(gist, one.Server.Version), one.Server.Name);
+            gist = one.Server.Meta.Aggregate(gist, static (sum, tag) => Mix(Mix(sum, tag.Key), tag.Value));
             gist = Prng.Hash(Prng.Hash(gist, one.Stats.LastTerm.Value), one.Stats.LastIndex.Value);
         }
 
-        return gist;
+        foreach ((string zone, _, IReadOnlyList<ServerId> servers) in PolicyReport.ListsOf(state))
+        {
+            gist = servers.Aggregate(Mix(gist, zone), static (sum, server) => Mix(sum, server.Value));
+        }
+
+        gist = state.RedundancyZones.Aggregate(gist, static (sum, zone) => Mix(sum, zone.FailureTolerance, 0, 0));
+        gist = Mix(gist, state.OptimisticFailureTolerance, (long)(state.Upgrade?.Status ?? 0), 0);
+        return Mix(gist, state.Upgrade?.TargetVersion);
     }
 
     private static ulong Mix(ulong gist, long first, long second, long third) =>

@@ -100,7 +100,7 @@ internal sealed class Liveness(SimWorld world)
     {
         if (!Await(() => _quiet.WhyNotSaid().Length == 0, _hearingBound))
         {
-            world.Fail(UpgradeEnds.Name,
+            world.Fail(DueChange.Upgrade,
                 $"{_hearingBound.Rounded()} after all faults ended, {_quiet.WhyNotSaid()}: {Describe(world)}");
         }
 

@@ -17,11 +17,26 @@ internal sealed class QuietVotes(SimWorld world)
     /// <summary>Whether there were zones or read replicas to judge.</summary>
     public bool HasJudgedZones { get; private set; }
 
-    /// <summary>Returns what is wrong with the leader's report on upgrades; empty if it is right.</summary>
-    public string WhyNotSaid() => world.Leader is int leader && world.Node(leader).State.Autopilot is { } config
-        ? UpgradeEnds.WhyNotSaid(
-            ViewOf(world.Status(leader).Configuration, config), world.Node(leader).AutopilotState?.Upgrade)
-        : "there is no leader";
+    /// <summary>
+    /// Returns what is wrong with the versions and tags in the leader's state; empty if they are the actual ones.
+    /// <see cref="PolicyReport"/> checks what it reports about them.
+    /// </summary>
+    public string WhyNotSaid()
+    {
+        AutopilotState? state = world.Leader is int leader ? world.Node(leader).AutopilotState : null;
+        foreach (int server in Servers)
+        {
+            TrueServer what = world.WhatIs(server);
+            if (state?.Find(world.Status(server).Self)?.Server is not { } told
+                || !string.Equals(told.Version, what.Version, StringComparison.Ordinal)
+                || told.Meta.Count != what.Meta.Count || told.Meta.Except(what.Meta).Any())
+            {
+                return $"the leader does not report the version and the tags of s{server}";
+            }
+        }
+
+        return "";
+    }
 
     /// <summary>
     /// Returns whether every server knows all servers that are present, and no others, with the right votes.
@@ -57,37 +72,45 @@ internal sealed class QuietVotes(SimWorld world)
         }
 
         Configuration configuration = world.Status(leader).Configuration;
-        if (ReferenceEquals(configuration, _last.Configuration) && ReferenceEquals(config, _last.Config))
+        if (!ReferenceEquals(configuration, _last.Configuration) || !ReferenceEquals(config, _last.Config))
         {
-            return _last.Found;
+            _last = (configuration, config, Judge(leader, config));
         }
 
-        _last = (configuration, config, Judge(configuration, config));
-        return _last.Found;
+        // Only MinQuorum can halt an upgrade between its first promotion and its last demotion.
+        UpgradeStatus? status = world.Node(leader).AutopilotState?.Upgrade?.Status;
+        bool isMoving = status is UpgradeStatus.Promoting or UpgradeStatus.LeaderTransfer
+            || (status is UpgradeStatus.Demoting && (ulong)configuration.VoterCount > config.MinQuorum);
+        return isMoving && _last.Found.Why.Length == 0 ? (DueChange.Upgrade, $"the upgrade is still at {status}") : _last.Found;
     }
 
     private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsHere);
 
-    private (string Name, string Why) Judge(Configuration configuration, AutopilotConfig config)
+    private (string Name, string Why) Judge(int leader, AutopilotConfig config)
     {
-        QuietView view = ViewOf(configuration, config);
+        RaftStatus status = world.Status(leader);
+        Configuration configuration = status.Configuration;
         int there = Servers.Count();
         if (configuration.Servers.Length != there)
         {
             return (Liveness.Name, $"there are {there} servers, and {configuration.Servers.Length} are listed");
         }
 
-        HasJudgedZones |= view.Replicas.Count > 0 || view.Eligible.Any(server => view.ZoneOf(server).Length > 0);
-        return (UpgradeEnds.WhyNot(view), OneVoterPerZone.WhyNot(view)) switch
-        {
-            ({ Length: > 0 } why, _) => (UpgradeEnds.Name, why),
-            (_, { Length: > 0 } why) => (OneVoterPerZone.Name, why),
-            _ => ("", ""),
-        };
+        // After a long calm, every server is healthy and stable.
+        Electorate view = new(
+            [
+                .. Servers.Select(server => Elector.Of(new($"s{server}"), world.WhatIs(server), config) with
+                {
+                    Votes = configuration.IsVoter(world.Status(server).Self),
+                }),
+            ],
+            new($"s{leader}"),
+            config,
+            world.Checkers.OfType<AutopilotModel>().FirstOrDefault()?.Census.Of(status, world.Servers[leader].Log)
+                ?? Headcount.Unknown);
+        HasJudgedZones |= view.Zones.Length > 0 || view.Eligible.Length < view.Members.Length;
+        return DueChange.In(view) is { } due ? (due.Checker, due.Why) : ("", "");
     }
-
-    private QuietView ViewOf(Configuration configuration, AutopilotConfig config) => new(
-        [.. Servers.Select(server => new QuietServer(world.Status(server).Self, world.WhatIs(server)))], configuration, config);
 
     private bool HasGone(int leader)
     {

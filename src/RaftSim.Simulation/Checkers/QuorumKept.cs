@@ -1,5 +1,4 @@
 using RaftSim.Raft;
-using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
@@ -8,12 +7,11 @@ namespace RaftSim.Simulation.Checkers;
 /// removal, a promotion or a demotion, a majority is present after it. A server is present if it is up, or if the
 /// leader has heard it recently and so cannot know better.
 /// </summary>
+/// <param name="model">The model of autopilot.</param>
 /// <param name="contacts">The contacts between the servers.</param>
 /// <param name="registry">Knows which servers are up.</param>
-internal sealed class QuorumKept(Contacts contacts, ServerRegistry registry) : IChecker
+internal sealed class QuorumKept(AutopilotModel model, Contacts contacts, ServerRegistry registry) : IChecker
 {
-    private readonly AutopilotActs _acts = new(contacts);
-
     /// <inheritdoc/>
     public string Name => "quorum-kept";
 
@@ -21,16 +19,9 @@ internal sealed class QuorumKept(Contacts contacts, ServerRegistry registry) : I
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Raised(int server, in ServerEvent raised) => _acts.Raised(server, raised);
-
-    /// <inheritdoc/>
-    public void Stopped(int server) => _acts.Stopped(server);
-
-    /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        AutopilotAct act = _acts.Take(observation, out ConfiguredServer subject);
-        if (act == AutopilotAct.None)
+        if (model.Step is not { Act: not AutopilotAct.Transfer } step)
         {
             return;
         }
@@ -46,9 +37,7 @@ internal sealed class QuorumKept(Contacts contacts, ServerRegistry registry) : I
         int left = Present(observation, after);
         if (left < Rulebook.Majority(after))
         {
-            throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-                + $"{observation.Now.Term}, lost the quorum by the {act} of {subject.Id}: {left} of "
-                + $"{after.VoterCount} voters are available");
+            throw step.Wrong(Name, $"and lost the quorum: {left} of {after.VoterCount} voters are available");
         }
     }
 

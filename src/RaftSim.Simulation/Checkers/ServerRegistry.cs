@@ -18,11 +18,6 @@ internal sealed record TrueServer(int Number, string Version, IReadOnlyDictionar
     /// <summary>Whether the server has a redundancy zone, even if zones are off.</summary>
     public bool HasZone => Rulebook.HasZone(Meta);
 
-    /// <summary>Returns whether both servers have the same build version and the same custom version.</summary>
-    public bool HasVersionOf(TrueServer other) => string.Equals(Version, other.Version, StringComparison.Ordinal)
-        && string.Equals(
-            Rulebook.CustomVersionOf(Meta), Rulebook.CustomVersionOf(other.Meta), StringComparison.Ordinal);
-
     /// <summary>Returns the server's zone; empty if it has none, or if zones are off.</summary>
     public string ZoneBy(AutopilotConfig config) => Rulebook.ZoneOf(Meta, config);
 

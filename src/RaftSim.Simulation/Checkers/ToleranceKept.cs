@@ -1,20 +1,13 @@
-using RaftSim.Autopilot;
-using RaftSim.Raft;
-using RaftSim.Server;
-
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that an upgrade or a move within zones never lowers the number of servers that the cluster can lose below the
-/// smaller of its values before and after. When a vote is taken, there are at least as many healthy voters beyond the
-/// quorum as there were before, or as there will be when all is done. Source: docs/AUTOPILOT.md, "Upgrade migration".
+/// Checks that no demotion leaves less failure tolerance than there was before it and than there will be in the end. In the
+/// end each zone with a healthy server has a vote, and so has each healthy server without a zone. Source:
+/// docs/AUTOPILOT.md, "Upgrade migration".
 /// </summary>
-/// <param name="settings">The history of the autopilot settings.</param>
-/// <param name="contacts">Provides the state of a leader's autopilot.</param>
-internal sealed class ToleranceKept(SettingsHistory settings, Contacts contacts) : IChecker
+/// <param name="model">The model of autopilot.</param>
+internal sealed class ToleranceKept(AutopilotModel model) : IChecker
 {
-    private readonly AutopilotActs _acts = new(contacts);
-
     /// <inheritdoc/>
     public string Name => "tolerance-kept";
 
@@ -22,62 +15,35 @@ internal sealed class ToleranceKept(SettingsHistory settings, Contacts contacts)
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Raised(int server, in ServerEvent raised) => _acts.Raised(server, raised);
-
-    /// <inheritdoc/>
-    public void Stopped(int server) => _acts.Stopped(server);
-
-    /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (_acts.Take(observation, out ConfiguredServer subject) != AutopilotAct.Demotion
-            || contacts.StateOf(observation.Server) is not { } state)
+        if (model.Step is { Act: AutopilotAct.Demotion } step)
         {
-            return;
-        }
-
-        Require(observation, subject, state);
-    }
-
-    private void Require(in ServerObservation observation, ConfiguredServer subject, AutopilotState state)
-    {
-        HasJudged = true;
-        Elector[] members = [.. MembersOf(observation, state)];
-        int before = ToleranceOf(observation.Before.Configuration, members);
-        int now = ToleranceOf(observation.Now.Configuration, members);
-        if (now >= before)
-        {
-            return;
-        }
-
-        IEnumerable<int> ends = settings.Between(observation.Before.Commit, observation.Now.Commit)
-            .Select(config => new Electorate(members, config).FinalTolerance(subject.Id));
-        if (ends.All(end => now < end))
-        {
-            throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-                + $"{observation.Now.Term}, demoted {subject.Id}: the failure tolerance was {before}, is now {now}, and will be "
-                + $"{ends.Max()} after all planned changes");
+            HasJudged = true;
+            step.Require(Name, WhyNot);
         }
     }
 
-    private static int ToleranceOf(Configuration configuration, Elector[] members) => Math.Max(
-        0, members.Count(member => member.IsHealthy && configuration.IsVoter(member.Id)) - Rulebook.Majority(configuration));
-
-    // Returns the members as the leader knows them. A server that has just restarted with a newer version still counts
-    // with its old one. The properties of a server that the leader has not heard are unknown. A server that has fallen
-    // silent since the last state is not healthy.
-    private IEnumerable<Elector> MembersOf(ServerObservation observation, AutopilotState state)
+    private static string? WhyNot(Electorate view, Elector demoted)
     {
-        foreach (ConfiguredServer server in observation.Before.Configuration.Servers.ToArray())
-        {
-            AutopilotServerState? one = state.Find(server.Id);
-            bool isAlive = contacts.IsAlive(observation.Server, observation.Now.Self, server);
-            yield return new(
-                server.Id,
-                one is { Server: { Version.Length: > 0 } told } ? TrueServer.Of(told) : null,
-                server.Suffrage == Suffrage.Voter,
-                isAlive && one is { Health.Healthy: true },
-                isAlive);
-        }
+        int unhealthy = view.Voters.Length - view.HealthyVoters;
+        (int before, int now, int end) = (With(view.HealthyVoters), With(view.HealthyVoters - 1), With(FinalVotes(view)));
+        return demoted.IsHealthy && now < Math.Min(before, end)
+            ? $"so the failure tolerance fell from {before} to {now}, although it will be {end} in the end"
+            : null;
+
+        int With(int healthy) => Math.Max(0, healthy - Rulebook.Majority(healthy + unhealthy));
+    }
+
+    // The healthy voters in the end, whether an upgrade completes or goes on waiting.
+    private static int FinalVotes(Electorate view)
+    {
+        Elector[] alone =
+            [.. Electorate.In(view.Eligible, "").Where(static one => one.IsHealthy && (one.Votes || one.IsKnown))];
+        int newer = alone.Count(one => !view.IsOlder(one));
+        int waiting = view.MustTakeOver ? newer : alone.Count(one => view.IsOlder(one) || one.Votes);
+        int standbys = view.Zones.Sum(zone => Math.Max(0, zone.Count(one => one.IsHealthy && !view.IsOlder(one)) - 1));
+        return Math.Min(newer, waiting) + view.Zones.Count(static zone => zone.Any(static one => one.IsHealthy))
+            + Math.Min(view.LostZones, standbys);
     }
 }

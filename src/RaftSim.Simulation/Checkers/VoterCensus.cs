@@ -1,74 +1,86 @@
 using RaftSim.Raft;
-using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Counts the voters that an upgrade must keep, from the changes that leaders make and not from what they record. It is the
-/// most voters that there were before any versions differed, less those that left or that operators removed. A voter that
-/// autopilot removed still counts. In doubt the count is too low, so it never causes a false alarm.
+/// Bounds the number of voters that an upgrade must keep. The exact number depends on what each leader had heard.
 /// </summary>
-/// <param name="contacts">Provides the current time of each server.</param>
-/// <param name="registry">The actual properties of the servers.</param>
-internal sealed class VoterCensus(Contacts contacts, ServerRegistry registry)
+/// <param name="Least">The lower bound. With fewer successors, older servers must keep their votes.</param>
+/// <param name="Most">The upper bound. With that many, they must give them up.</param>
+/// <param name="Upgrade">The oldest and the newest version; <see langword="null"/> if they are the same.</param>
+internal readonly record struct Headcount(int Least, int Most, string? Upgrade = null)
 {
-    private readonly AutopilotActs _acts = new(contacts);
+    /// <summary>The count after a change that no checker has seen.</summary>
+    public static Headcount Unknown => new(0, int.MaxValue);
 
-    // The configuration that the count belongs to.
-    private LogIndex _index;
-    private TrueServer? _first;
-    private bool _haveVersionsDiffered;
+    /// <summary>Returns the count at a later moment. Another upgrade may begin with all voters that there are.</summary>
+    public Headcount Continued(string? upgrade, int voters) =>
+        upgrade is not null && string.Equals(upgrade, Upgrade, StringComparison.Ordinal)
+            ? this
+            : new(Least, Math.Max(Most, voters), upgrade);
+}
 
-    /// <summary>The count for the leader that was observed last.</summary>
-    public int Voters { get; private set; }
+/// <summary>
+/// Counts the voters that an upgrade must keep, from the changes that leaders make and not from the number that they
+/// record. Each configuration entry has its own count, so a new leader continues from the entry in its log. Source:
+/// docs/AUTOPILOT.md, "Upgrade in place".
+/// </summary>
+/// <param name="registry">The actual properties of the servers.</param>
+internal sealed class VoterCensus(ServerRegistry registry)
+{
+    private readonly Lookup<(LogIndex Index, Term Term), Headcount> _counts = new();
+    private bool _hasBegun;
 
-    /// <summary>Handles an event that a server has raised.</summary>
-    public void Raised(int server, in ServerEvent raised) => _acts.Raised(server, raised);
-
-    /// <summary>Handles the stop of a server.</summary>
-    public void Stopped(int server) => _acts.Stopped(server);
-
-    /// <summary>Follows a step of a server.</summary>
-    public void Observe(in ServerObservation observation)
+    /// <summary>Returns the count for the configuration of a leader.</summary>
+    public Headcount Of(in RaftStatus status, ReplicaLog log)
     {
-        if (observation.Now.Role != RaftRole.Leader)
+        if (!_hasBegun && status.Configuration.VoterCount > 0)
         {
-            return;
+            _hasBegun = true;
+            int voters = status.Configuration.VoterCount;
+            _counts[KeyOf(status, log)] = new(HasVotingReplica(status.Configuration) ? 0 : voters, voters);
         }
 
-        Configuration before = observation.Before.Configuration;
-        Configuration now = observation.Now.Configuration;
-        if (observation.Before.ConfigurationIndex != _index)
-        {
-            // This leader does not continue from the change that was counted last, so the count does not hold for it.
-            Voters = 0;
-            Count(before);
-        }
-
-        _index = observation.Now.ConfigurationIndex;
-        if (observation.Before.ConfigurationIndex != _index)
-        {
-            Count(before);
-            bool isOneLess = now.VoterCount < before.VoterCount
-                || (now.Servers.Length == before.Servers.Length && now.Absent.Count < before.Absent.Count);
-            Voters -= _acts.Take(observation, out _) == AutopilotAct.None && isOneLess && Voters > 0 ? 1 : 0;
-            Count(now);
-        }
+        return _counts.TryFind(KeyOf(status, log), out Headcount count) ? count : Headcount.Unknown;
     }
 
-    private void Count(Configuration configuration)
+    /// <summary>Counts a change that a leader has made.</summary>
+    /// <param name="observation">The step with the change.</param>
+    /// <param name="act">What autopilot did.</param>
+    /// <param name="subject">The server that autopilot did it to.</param>
+    /// <param name="before">The members before the change; <see langword="null"/> if the leader's view is in doubt.</param>
+    public void Count(in ServerObservation observation, AutopilotAct act, ServerId subject, Electorate? before)
     {
-        // Zones and read replicas cost votes outside of upgrades, too. With them nothing is counted.
-        bool isPlain = true;
-        foreach (ConfiguredServer server in configuration.Servers)
+        (Configuration old, Configuration now) = (observation.Before.Configuration, observation.Now.Configuration);
+        Headcount count = before?.Census ?? Of(observation.Before, observation.Log).Continued(null, old.VoterCount);
+        int least = act switch
         {
-            TrueServer? what = registry.Find(server.Id);
-            _first ??= what;
-            _haveVersionsDiffered |= what?.HasVersionOf(_first!) == false;
-            isPlain &= what is { HasZone: false } && !(what.IsReplica && server.Suffrage == Suffrage.Voter);
-        }
+            _ when HasVotingReplica(old) => 0,
 
-        int present = _haveVersionsDiffered ? 0 : configuration.VoterCount;
-        Voters = isPlain ? Math.Max(Voters, present) : 0;
+            // A zone needs only one voter, so the votes that it gives up are not missing.
+            AutopilotAct.Demotion when registry.Find(subject) is not { HasZone: false } => Math.Min(count.Least, now.VoterCount),
+
+            // A server has left, or an operator has removed it or given it up, and no other one can take its place.
+            AutopilotAct.None when Eligible(now) + Missed(now) < Eligible(old) + Missed(old) && Eligible(now) < count.Least =>
+                count.Least - 1,
+            _ => count.Least,
+        };
+
+        // Outside of an upgrade, every voter counts. Only for autopilot's own steps is it certain what the leader had heard.
+        bool isOutside = act != AutopilotAct.None && !HasVotingReplica(now)
+            && before?.Members.All(static one => one is { IsKnown: true, IsBehind: false }) == true;
+        _counts[KeyOf(observation.Now, observation.Log)] = count with { Least = Math.Max(least, isOutside ? now.VoterCount : 0) };
     }
+
+    private static (LogIndex, Term) KeyOf(in RaftStatus status, ReplicaLog log) =>
+        (status.ConfigurationIndex, log.TermAt(status.ConfigurationIndex));
+
+    private static int Missed(Configuration configuration) => configuration.Absent.Count(static one => one.IsMissed);
+
+    private int Eligible(Configuration configuration) => configuration.Servers.ToArray().Count(one => !IsReplica(one));
+
+    private bool HasVotingReplica(Configuration configuration) =>
+        configuration.Servers.ToArray().Any(one => one.Suffrage == Suffrage.Voter && IsReplica(one));
+
+    private bool IsReplica(ConfiguredServer server) => registry.Find(server.Id) is { IsReplica: true };
 }

@@ -1,31 +1,13 @@
-using System.Globalization;
-using RaftSim.Autopilot;
-using RaftSim.Raft;
-using RaftSim.Server;
-
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that an upgrade replaces voters, and does not only take votes. A live server loses its vote for another
-/// version only if the configuration has at least as many servers of other versions as there were voters before the
-/// versions differed. There may be fewer after operators have removed some. With zones, a healthy server that loses its
-/// vote leaves a voter in its zone, in an upgrade or not. Source: docs/AUTOPILOT.md, "Redundancy zones" and "Upgrade
-/// migration".
+/// Checks that votes move only for a reason. A server gives up its vote only if it is a read replica, or if another one takes
+/// its place in its zone or in an upgrade. It gets a vote only if its zone or the upgrade needs one. Source:
+/// docs/AUTOPILOT.md, "The whole policy".
 /// </summary>
-/// <param name="settings">The history of the autopilot settings.</param>
-/// <param name="contacts">The servers that a leader has heard from.</param>
-/// <param name="registry">The actual properties of the servers.</param>
-internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts, ServerRegistry registry) : IChecker
+/// <param name="model">The model of autopilot.</param>
+internal sealed class VotersReplaced(AutopilotModel model) : IChecker
 {
-    private readonly AutopilotActs _acts = new(contacts);
-
-    // The number of voters in the latest configuration in which all servers ran one version, less those that operators
-    // have removed since.
-    private int _voters;
-
-    // Whether the versions must be compared again. They change only with a restart.
-    private bool _isNew = true;
-
     /// <inheritdoc/>
     public string Name => "voters-replaced";
 
@@ -33,152 +15,81 @@ internal sealed class VotersReplaced(SettingsHistory settings, Contacts contacts
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Raised(int server, in ServerEvent raised) => _acts.Raised(server, raised);
-
-    /// <inheritdoc/>
-    public void Stopped(int server)
-    {
-        _acts.Stopped(server);
-        _isNew = true;
-    }
-
-    /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (observation.Now.Role != RaftRole.Leader)
+        if (model.Step is { Act: AutopilotAct.Promotion or AutopilotAct.Demotion } step)
         {
-            return;
-        }
-
-        Configuration before = observation.Before.Configuration;
-        Configuration now = observation.Now.Configuration;
-        bool hasChanged = observation.Before.ConfigurationIndex != observation.Now.ConfigurationIndex;
-        AutopilotAct act = _acts.Take(observation, out ConfiguredServer subject);
-        if (act == AutopilotAct.Demotion)
-        {
-            Judge(observation, subject);
-        }
-        else if (act == AutopilotAct.None && hasChanged && (now.VoterCount < before.VoterCount || IsMissedGivenUp(before, now)))
-        {
-            _voters--;
-        }
-
-        if (_isNew || hasChanged)
-        {
-            // The record of an upgrade that was completed in place stays in the configuration. It counts again after a
-            // return to the older version.
-            int noted = hasChanged || now.Upgrade.Voters == 0 ? int.MaxValue : now.Upgrade.Voters;
-            bool isOfOne = IsOfOneVersion(now);
-
-            // An upgrade has ended only when the leader has heard so. Until then, it rightly counts the earlier voters.
-            _isNew = isOfOne && !HasHeardOfOneVersion(observation.Server);
-            _voters = isOfOne && !_isNew ? Math.Min(VotersOf(now), noted) : _voters;
-        }
-    }
-
-    // An operator can also give up a voter that autopilot has removed before.
-    private static bool IsMissedGivenUp(Configuration before, Configuration now) =>
-        now.Servers.Length == before.Servers.Length && now.Absent.Count < before.Absent.Count
-        && before.Absent.Any(one => one.IsMissed && !now.Absent.Any(still => still.Id == one.Id));
-
-    private bool HasHeardOfOneVersion(int leader) => contacts.Look(leader).State is { } state && AreOfOneVersion(
-        state.Servers.Where(static one => one.Server.Version.Length > 0).Select(static one => TrueServer.Of(one.Server)));
-
-    private void Judge(in ServerObservation observation, in ConfiguredServer subject)
-    {
-        // Uses the versions that the leader has heard: a server that has just been restarted for the upgrade still has
-        // the older one.
-        bool isAlive = contacts.IsAlive(observation.Server, observation.Now.Self, subject);
-        AutopilotState? state = contacts.StateOf(observation.Server);
-        if (!isAlive || WhatIs(state, subject.Id) is not { IsReplica: false } demoted)
-        {
-            return;
-        }
-
-        JudgeZone(observation, subject, demoted, state);
-        int others = 0;
-        bool hasZones = false;
-        foreach (ConfiguredServer server in observation.Now.Configuration.Servers)
-        {
-            TrueServer? other = WhatIs(state, server.Id);
-            hasZones |= other is { HasZone: true };
-            others += other?.IsReplica != true && other?.HasVersionOf(demoted) != true ? 1 : 0;
-        }
-
-        HasJudged |= !hasZones;
-        if (!hasZones && others < Rulebook.VotersNeeded(_voters))
-        {
-            throw new ViolationException(Name, string.Create(
-                CultureInfo.InvariantCulture,
-                $"the autopilot of server {observation.Server}, leader of term {observation.Now.Term}, demoted {subject.Id}, "
-                    + $"which is alive: {others} servers run another version, and {_voters} voted before the upgrade"));
-        }
-    }
-
-    private void JudgeZone(
-        in ServerObservation observation, in ConfiguredServer subject, TrueServer demoted, AutopilotState? state)
-    {
-        AutopilotConfig[] known = [.. settings.Between(observation.Before.Commit, observation.Now.Commit)];
-        string zone = known.Length == 0 ? "" : demoted.ZoneBy(known[0]);
-        bool isHealthy = state?.Find(subject.Id) is { Health.Healthy: true };
-        if (!isHealthy || zone.Length == 0 || Array.Exists(known, static config => !config.EnableRedundancyZones))
-        {
-            return;
-        }
-
-        HasJudged = true;
-        foreach (ConfiguredServer server in observation.Now.Configuration.Servers)
-        {
-            if (server.Suffrage == Suffrage.Voter
-                && (WhatIs(state, server.Id) is not { } other
-                    || string.Equals(other.ZoneBy(known[0]), zone, StringComparison.Ordinal)))
+            HasJudged = true;
+            step.Require(Name, (view, subject) => (subject.IsKnown, step.Act) switch
             {
-                return;
-            }
+                (false, _) => "whose version it does not know",
+                (_, AutopilotAct.Promotion) => WhyNotPromoted(view, subject),
+                _ => WhyNotDemoted(view, subject) ?? WhyTooFewAreLeft(view, subject),
+            });
         }
-
-        throw new ViolationException(Name, $"the autopilot of server {observation.Server}, leader of term "
-            + $"{observation.Now.Term}, demoted {subject.Id}, which is healthy and was the only voter of zone {zone}");
     }
 
-    // Returns null if the server has not announced its version yet.
-    private static TrueServer? WhatIs(AutopilotState? state, ServerId id) =>
-        state?.Find(id) is { Server: { Version.Length: > 0 } told } ? TrueServer.Of(told) : null;
-
-    private int VotersOf(Configuration configuration)
+    /// <summary>Returns why a stable server must not get a vote; <see langword="null"/> if it may.</summary>
+    public static string? WhyNotPromoted(Electorate view, Elector promoted)
     {
-        int voters = 0;
-        foreach (ConfiguredServer server in configuration.Servers)
+        Elector[] zone = view.ZoneOf(promoted);
+        bool isOlder = view.IsOlder(promoted);
+        bool isServed = Array.Exists(zone, one => one.IsHealthyVoter && (isOlder || !view.IsOlder(one)));
+        if (isServed && view.LostZones <= (view.AreVotesMoving ? 0 : view.Substitutes))
         {
-            voters += server.Suffrage == Suffrage.Voter && registry.Find(server.Id) is not { IsReplica: true } ? 1 : 0;
+            return $"although zone {promoted.Zone} has a healthy voter, and no lost zone needs a substitute";
         }
 
-        return voters;
+        if (isOlder)
+        {
+            return zone.Length == 0 && view.AreEnough ? "although there are enough newer servers" : null;
+        }
+
+        // While newer servers wait, they vote only where older ones cannot.
+        bool isNeeded = zone.Length == 0
+            ? view.LiveVoters < view.Census.Most
+            : !Array.Exists(zone, one => one.IsHealthy && view.IsOlder(one))
+                || Array.Exists(view.Zones, static other => other.All(static one => !one.IsHealthy));
+        return isNeeded || view.MayTakeOver ? null : "although the newer servers are too few to take over";
     }
 
-    private bool IsOfOneVersion(Configuration configuration)
+    private static string? WhyNotDemoted(Electorate view, Elector demoted)
     {
-        List<TrueServer?> servers = [];
-        foreach (ConfiguredServer server in configuration.Servers)
+        Elector[] zone = view.ZoneOf(demoted);
+        if (demoted.IsReplica)
         {
-            servers.Add(registry.Find(server.Id));
+            return null;
         }
 
-        return AreOfOneVersion(servers);
+        if (demoted.IsHealthy && zone.Count(static one => one.IsHealthyVoter) == 1)
+        {
+            return $"which is healthy and was the only voter of zone {demoted.Zone}";
+        }
+
+        bool isSpareInZone = zone.Length > 0 && (demoted.IsHealthy
+            ? view.Substitutes > view.ZonesWithoutVoter
+            : Array.Exists(zone, static one => one.IsReady)
+                || (Electorate.IsLost(zone) && !demoted.IsAlive && view.Config.CleanupDeadServers));
+        if (isSpareInZone)
+        {
+            return null;
+        }
+
+        int successors = view.Newer.Count(static one => one.IsHealthyVoter);
+        bool areTooFew = view.Zones.Length == 0 && successors < Rulebook.VotersNeeded(view.Census.Least);
+        return !view.IsOlder(demoted) ? "although no other server takes its place"
+            : areTooFew ? $"although {successors} healthy newer servers vote, and {view.Census.Least} voted before the upgrade"
+            : !view.MayTakeOver || !view.HaveNewerMajority ? "although the newer voters cannot take over"
+            : null;
     }
 
-    private static bool AreOfOneVersion(IEnumerable<TrueServer?> servers)
+    // An unhealthy voter may go before its successor is promoted.
+    private static string? WhyTooFewAreLeft(Electorate view, Elector demoted)
     {
-        TrueServer? first = null;
-        foreach (TrueServer? one in servers)
-        {
-            first ??= one;
-            if (one?.HasVersionOf(first!) != true)
-            {
-                return false;
-            }
-        }
-
-        return first is not null;
+        int left = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsCandidate));
+        bool isProtected = !demoted.IsHealthy || !(demoted.IsReplica || view.Config.EnableRedundancyZones);
+        return !view.CanSpare(demoted) ? "and left no healthy majority"
+            : isProtected && (ulong)left < view.Config.MinQuorum ? $"and left fewer voters than MinQuorum {view.Config.MinQuorum}"
+            : null;
     }
 }

@@ -171,15 +171,7 @@ public sealed partial class SimWorld
         new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
         new StateMachineSafety(_history),
         new ExactlyOnce(), Order, new Checkers.Durability(_history), _linearizability, _settings,
-        _health, new AutopilotSafety(_settings, _contacts, _health, _registry, () => IsUpgraded || Options.Newcomers > 0),
-        new QuorumKept(_contacts, _registry), new ToleranceKept(_settings, _contacts),
-        new VotersReplaced(_settings, _contacts, _registry),
-        new VotesGiven(_settings, _contacts, _registry)
-        {
-            ChecksPerRound = number =>
-                At(number).Options.AutopilotReconcileInterval.Nanos / At(number).Options.AutopilotStateInterval.Nanos,
-            IsHeld = number => At(number).Node is { Autopilot.IsPassive: true },
-        },
+        .. AutopilotCheckers.Of(_settings, _contacts, _health, _registry, AutopilotRoundOf),
         new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
         new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
         new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = AddressOf },

@@ -31,6 +31,12 @@ public sealed partial class SimWorld
     /// </summary>
     internal bool IsHere(int server) => At(server).Presence == Presence.Here;
 
+    /// <summary>Returns the time between the rounds of a server's autopilot; null while it must not act.</summary>
+    private Duration? AutopilotRoundOf(int server) =>
+        At(server) is { Node.Autopilot.IsPassive: false, Options: { ReconciliationEnabled: true } options }
+            ? options.AutopilotReconcileInterval
+            : null;
+
     /// <summary>Returns the zone in a server's tags; empty if it has none.</summary>
     internal string ZoneTagOf(int server) => _servers[server].Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "");
 
@@ -142,7 +148,9 @@ public sealed partial class SimWorld
 
         SortedSet<string> zones = new(StringComparer.Ordinal);
         int alone = 0;
-        foreach (SimServer server in _servers)
+
+        // Zones that only newcomers have add no votes until these come.
+        foreach (SimServer server in _servers.AsSpan(0, ServerCount - Options.Newcomers))
         {
             if (server.Options.Meta.TryGetValue(ServerTraits.ZoneTag, out string? zone))
             {

@@ -16,13 +16,13 @@ public sealed class AutopilotCheckerTests
     private readonly SettingsHistory _settings;
     private readonly Contacts _contacts;
     private readonly HealthTruth _health;
+    private readonly AutopilotModel _model;
     private readonly AutopilotSafety _safety;
     private readonly ServerRegistry _registry;
     private IReadOnlyDictionary<string, string> _tags = SortedTags.Empty;
     private readonly Forge _leader = new(0);
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
-    private bool _isUpgraded;
     private bool _isHealthJudged = true;
 
     public AutopilotCheckerTests()
@@ -31,7 +31,8 @@ public sealed class AutopilotCheckerTests
         _contacts = new Contacts(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
         _health = new HealthTruth(_settings, _contacts);
         _registry = new ServerRegistry(number => new TrueServer(number, "0.1.0", _tags));
-        _safety = new AutopilotSafety(_settings, _contacts, _health, _registry, () => _isUpgraded);
+        _model = new AutopilotModel(_settings, _contacts, _registry);
+        _safety = new AutopilotSafety(_model, _settings, _contacts, _health, _registry);
         Lead(Config);
     }
 
@@ -142,23 +143,6 @@ public sealed class AutopilotCheckerTests
         Caught(_safety, () => Promote(2));
     }
 
-    // Goal: without an upgrade, a demotion is detected unless the server is in a zone while zones are enabled, or is a
-    // read replica.
-    [Fact]
-    public void A_demotion_without_a_cause_is_detected()
-    {
-        Configure(Members([0, 1, 2]));
-        Caught(_safety, () => Act(EventAction.Demote, 2, Members([0, 1], 2)));
-        _tags = TagsOf(ServerTraits.ZoneTag, "z1");
-        Meet(2);
-        Caught(_safety, () => Act(EventAction.Demote, 2, Members([0, 1], 2)));
-        Set(Config with { EnableRedundancyZones = true });
-        Act(EventAction.Demote, 2, Members([0, 1], 2));
-        Set(Config);
-        _tags = TagsOf(ServerTraits.NonVoterTag, "1");
-        Act(EventAction.Demote, 2, Members([0, 1], 2));
-    }
-
     // Goal: a vote for a read replica is detected, however healthy the replica is.
     [Fact]
     public void A_promotion_of_a_replica_is_detected()
@@ -176,7 +160,6 @@ public sealed class AutopilotCheckerTests
     [Fact]
     public void A_demotion_in_an_upgrade_leaves_a_majority_and_the_leader()
     {
-        _isUpgraded = true;
         Configure(Members([0, 1, 2]));
         Act(EventAction.Demote, 2, Members([0, 1], 2));
         Configure(Members([0, 1, 2]));
@@ -283,6 +266,30 @@ public sealed class AutopilotCheckerTests
 
     private void Meet(int server) => _registry.Observe(new Forge(server).Say(term: 1));
 
+    // Goal: an answer is detected whose zones, upgrade or tags differ from those in the leader's state.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void An_answer_that_changes_a_part_of_the_state_is_detected(int part)
+    {
+        Configure(Members([0, 1], 2));
+        AutopilotState state = StateOf(2);
+        Compute(state);
+        Answer(Ask(), state);
+        AutopilotState[] wrong =
+        [
+            state with { OptimisticFailureTolerance = 1 },
+            state with { ReadReplicas = [new("id2")] },
+            state with { RedundancyZones = [new("a", [], [], 0)] },
+            state with { Upgrade = new() { Status = UpgradeStatus.Demoting } },
+            Told(state, "a", "b", "c"),
+        ];
+        Assert.Contains("no leader had it", Caught(_health, () => Answer(Ask(), wrong[part])), StringComparison.Ordinal);
+    }
+
     private void Wrong(AutopilotState state) => Caught(_health, () => Compute(state));
 
     private static AutopilotState With(AutopilotState state, Func<AutopilotServerState, AutopilotServerState> change) =>
@@ -357,7 +364,7 @@ public sealed class AutopilotCheckerTests
 
     private void Act(EventAction action, int server, Configuration after)
     {
-        _safety.Raised(0, Forge.Issued(action, server));
+        _model.Raised(0, Forge.Issued(action, server));
         Configuration before = _leader.Say().Now.Configuration;
         try
         {
@@ -396,6 +403,7 @@ public sealed class AutopilotCheckerTests
     {
         _history.Observe(observation);
         _settings.Observe(observation);
+        _model.Observe(observation);
         if (_isHealthJudged)
         {
             _health.Observe(observation);

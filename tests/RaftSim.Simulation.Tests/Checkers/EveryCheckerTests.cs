@@ -25,6 +25,7 @@ public sealed class EveryCheckerTests
         ["committed-on-quorum"] = typeof(RaftCheckerTests),
         ["commits-owed"] = typeof(OwedStepsTests),
         ["configuration-safety"] = typeof(ConfigurationCheckerTests),
+        ["dead-removed"] = typeof(ChangesDueTests),
         ["durability"] = typeof(CommandCheckerTests),
         ["elected-by-majority"] = typeof(ElectedByMajorityTests),
         ["election-safety"] = typeof(RaftCheckerTests),
@@ -55,6 +56,7 @@ public sealed class EveryCheckerTests
         ["one-voter-per-zone"] = typeof(PlantedDefectTests),
         ["operator-answers"] = typeof(OperatorAnswersTests),
         ["orderly-stops"] = typeof(FalseAnswerTests),
+        ["policy-report"] = typeof(PolicyReportTests),
         ["promises-kept"] = typeof(PromisesKeptTests),
         ["quorum-kept"] = typeof(PolicyActsTests),
         ["reads-see-commits"] = typeof(ReadsSeeCommitsTests),
@@ -80,6 +82,7 @@ public sealed class EveryCheckerTests
         ["state-machine-safety"] = typeof(CommandCheckerTests),
         ["state-on-disk"] = typeof(StateOnDiskTests),
         ["status-answers"] = typeof(FalseAnswerTests),
+        ["steps-in-order"] = typeof(PolicyActsTests),
         ["time-passes"] = typeof(PlantedDefectTests),
         ["token-checks"] = typeof(RecordCheckerTests),
         ["tolerance-kept"] = typeof(PolicyActsTests),
@@ -88,7 +91,7 @@ public sealed class EveryCheckerTests
         ["true-events"] = typeof(ServerTalkTests),
         ["upgrade-ends"] = typeof(PlantedDefectTests),
         ["voters-replaced"] = typeof(PolicyActsTests),
-        ["votes-given"] = typeof(VotesGivenTests),
+        ["votes-given"] = typeof(ChangesDueTests),
         ["votes-owed"] = typeof(OwedStepsTests),
         ["wait-answers"] = typeof(FalseAnswerTests),
         ["wakes"] = typeof(ClusterTimeTests),
@@ -97,7 +100,7 @@ public sealed class EveryCheckerTests
     };
 
     // These observe a world like checkers, but never report a violation under their own names.
-    private static readonly string[] Watchers = ["registry", "states", "times", "service"];
+    private static readonly string[] Watchers = ["autopilot", "registry", "states", "times", "service"];
 
     // Goal: the list above is complete. It contains exactly the names that the code uses for causes of a failed run.
     [Fact]

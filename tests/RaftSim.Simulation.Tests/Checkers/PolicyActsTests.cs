@@ -7,7 +7,8 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 namespace RaftSim.Simulation.Tests.Checkers;
 
 /// <summary>
-/// Tests the checkers with forged autopilots that lose a quorum, or reduce the failure tolerance more than necessary.
+/// Tests the checkers with forged autopilots that lose a quorum or failure tolerance, or move votes without a reason or in the
+/// wrong order.
 /// </summary>
 public sealed class PolicyActsTests
 {
@@ -17,6 +18,8 @@ public sealed class PolicyActsTests
     private readonly SettingsHistory _settings;
     private readonly Contacts _contacts;
     private readonly ServerRegistry _registry;
+    private readonly AutopilotModel _model;
+    private readonly StepsInOrder _order;
     private readonly QuorumKept _quorum;
     private readonly ToleranceKept _tolerance;
     private readonly VotersReplaced _replaced;
@@ -26,6 +29,8 @@ public sealed class PolicyActsTests
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
     private bool _tagsZones = true;
+    private int _replica = -1;
+    private IChecker[] _judges;
 
     public PolicyActsTests()
     {
@@ -33,9 +38,12 @@ public sealed class PolicyActsTests
         _contacts = new Contacts(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
         _registry = new ServerRegistry(
             number => new TrueServer(number, _versions.GetValueOrDefault(number, "1.0"), SortedTags.Empty));
-        _quorum = new QuorumKept(_contacts, _registry);
-        _tolerance = new ToleranceKept(_settings, _contacts);
-        _replaced = new VotersReplaced(_settings, _contacts, _registry);
+        _model = new AutopilotModel(_settings, _contacts, _registry);
+        _quorum = new QuorumKept(_model, _contacts, _registry);
+        _tolerance = new ToleranceKept(_model);
+        _replaced = new VotersReplaced(_model);
+        _order = new StepsInOrder(_model);
+        _judges = [_quorum, _tolerance];
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
         _contacts.Leads(0, new(1));
@@ -50,7 +58,7 @@ public sealed class PolicyActsTests
         Stop(2, 3);
         Pass(Timeout * 2, heard: 1);
         string why = Caught(_quorum, () => Act(EventAction.Promote, 3, Members([0, 1, 2, 3])));
-        Assert.EndsWith("lost the quorum by the Promotion of id3: 2 of 4 voters are available", why, StringComparison.Ordinal);
+        Assert.EndsWith("id3, and lost the quorum: 2 of 4 voters are available", why, StringComparison.Ordinal);
     }
 
     // Goal: a demotion of a live server that costs the live quorum is detected. A demotion of a dead server is fine.
@@ -91,7 +99,7 @@ public sealed class PolicyActsTests
         Configure(Members([0, 1, 2], 3, 4, 5));
         Show([0, 1, 2, 3, 4, 5]);
         string why = Caught(_tolerance, () => Act(EventAction.Demote, 2, Members([0, 1], 2, 3, 4, 5)));
-        Assert.EndsWith("was 1, is now 0, and will be 1 after all planned changes", why, StringComparison.Ordinal);
+        Assert.EndsWith("fell from 1 to 0, although it will be 1 in the end", why, StringComparison.Ordinal);
         Configure(Members([0, 1, 2, 3, 4, 5]));
         Act(EventAction.Demote, 2, Members([0, 1, 3, 4, 5], 2));
         Act(EventAction.Demote, 1, Members([0, 3, 4, 5], 1, 2));
@@ -194,6 +202,7 @@ public sealed class PolicyActsTests
     [InlineData(3, false)]
     public void A_vote_that_is_not_replaced_is_detected(int upgraded, bool isWrong)
     {
+        _judges = [_replaced];
         Meet(1, 2, 3);
         Show([0, 1, 2]);
         Configure(Members([0, 1, 2]));
@@ -203,14 +212,13 @@ public sealed class PolicyActsTests
         }
 
         _tagsZones = false;
-        _replaced.Stopped(1);
         Configure(Members([0, 1, 2, 3]));
         Show([0, 1, 2, 3]);
         Configuration left = Members([0, 1, 3], 2);
         if (isWrong)
         {
             string why = Caught(_replaced, () => Act(EventAction.Demote, 2, left));
-            Assert.EndsWith("2 servers run another version, and 3 voted before the upgrade", why, StringComparison.Ordinal);
+            Assert.EndsWith("2 healthy newer servers vote, and 3 voted before the upgrade", why, StringComparison.Ordinal);
         }
         else
         {
@@ -223,16 +231,15 @@ public sealed class PolicyActsTests
     [Fact]
     public void Voters_of_an_upgrade_that_seems_to_continue_are_not_counted()
     {
+        _judges = [_replaced];
         _tagsZones = false;
         Meet(1, 2, 3, 4, 5);
         Show([0, 1, 2]);
         Configure(Members([0, 1, 2]));
         _versions[3] = _versions[4] = _versions[5] = "0.9";
-        _replaced.Stopped(3);
         Configure(Members([0, 1, 2, 3, 4, 5]));
         Show([0, 1, 2, 3, 4, 5]);
         _versions.Clear();
-        _replaced.Stopped(3);
         Act(EventAction.Demote, 5, Members([0, 1, 2, 3, 4], 5));
         Act(EventAction.Demote, 4, Members([0, 1, 2, 3], 4, 5));
     }
@@ -241,12 +248,12 @@ public sealed class PolicyActsTests
     [Fact]
     public void A_voter_that_was_abandoned_after_its_removal_is_not_counted()
     {
+        _judges = [_replaced];
         _tagsZones = false;
         Meet(1, 2, 3, 4);
         Show([0, 1, 2, 3, 4]);
         Configure(Members([0, 1, 2, 3, 4]));
         _versions[0] = _versions[1] = _versions[2] = "1.1";
-        _replaced.Stopped(0);
         Act(EventAction.RemoveFailed, 4, With(Members([0, 1, 2, 3]), 4));
         Configure(Members([0, 1, 2, 3]));
         Show([0, 1, 2, 3]);
@@ -257,11 +264,11 @@ public sealed class PolicyActsTests
     }
 
     // Goal: the demotion of a healthy server is detected if it leaves its zone without a voter. It is fine if another
-    // voter is left, or if zones are disabled.
+    // voter is left. While zones are disabled, they are no reason for a demotion.
     [Theory]
     [InlineData("b", true, true)]
     [InlineData("c", true, false)]
-    [InlineData("b", false, false)]
+    [InlineData("c", false, true)]
     public void A_zone_that_loses_its_voter_is_detected(string zone, bool hasZones, bool isWrong)
     {
         Meet(1, 2, 3);
@@ -269,10 +276,114 @@ public sealed class PolicyActsTests
         Set(AutopilotConfig.Default with { EnableRedundancyZones = hasZones });
         Configure(Members([0, 1, 2], 3));
         Show([0, 1, 2, 3]);
-        _replaced.Raised(0, Forge.Issued(EventAction.Demote, 1));
-        ServerObservation seen = _leader.Commit(Members([0, 2], 1, 3));
-        Exception? found = Record.Exception(() => _replaced.Observe(seen));
+        _judges = [_replaced];
+        Exception? found = Record.Exception(() => Act(EventAction.Demote, 1, Members([0, 2], 1, 3)));
         Assert.Equal(isWrong, found is ViolationException);
+    }
+
+    // Goal: without an upgrade, a demotion is detected unless the zone has another voter, or the server is a read replica.
+    [Fact]
+    public void A_demotion_without_a_cause_is_detected()
+    {
+        _judges = [_replaced];
+        Meet(1, 2);
+        Show([0, 1, 2]);
+        Assert.Contains("no other server takes its place", Caught(_replaced, Demote), StringComparison.Ordinal);
+        Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
+        Demote();
+        Set(AutopilotConfig.Default);
+        _replica = 2;
+        Show([0, 1, 2]);
+        Demote();
+
+        void Demote()
+        {
+            Configure(Members([0, 1, 2]));
+            Act(EventAction.Demote, 2, Members([0, 1], 2));
+        }
+    }
+
+    // Goal: a second voter of a zone is detected unless another zone is lost, and so is a vote for a newer server that must wait.
+    [Fact]
+    public void A_promotion_without_a_cause_is_detected()
+    {
+        _judges = [_replaced];
+        Meet(1, 2, 3);
+        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "b", "c", "a");
+        Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
+        Assert.Contains("no lost zone", Caught(_replaced, () => Promote()), StringComparison.Ordinal);
+        Promote(unhealthy: 2);
+        _versions[3] = "2.0";
+        Assert.Contains("too few to take over", Caught(_replaced, () => Promote()), StringComparison.Ordinal);
+
+        void Promote(int unhealthy = -1)
+        {
+            Configure(Members([0, 1, 2], 3));
+            Show([0, 1, 2, 3], unhealthy);
+            Act(EventAction.Promote, 3, Members([0, 1, 2, 3]));
+        }
+    }
+
+    // Goal: a demotion is detected if it comes before a promotion that is due, or before that of an unhealthy voter.
+    [Fact]
+    public void A_demotion_out_of_turn_is_detected()
+    {
+        _judges = [_order];
+        Meet(1, 2, 3, 4, 5);
+        _versions[3] = _versions[4] = _versions[5] = "2.0";
+        Configure(Members([0, 1, 2, 3, 4], 5));
+        Show([0, 1, 2, 3, 4, 5]);
+        string why = Caught(_order, () => Act(EventAction.Demote, 2, Members([0, 1, 3, 4], 2, 5)));
+        Assert.EndsWith("although id5 is stable and has no vote", why, StringComparison.Ordinal);
+        Configure(Members([0, 1, 2, 3, 4, 5]));
+        Show([0, 1, 2, 3, 4, 5], unhealthy: 1);
+        why = Caught(_order, () => Act(EventAction.Demote, 2, Members([0, 1, 3, 4, 5], 2)));
+        Assert.EndsWith("although id1 is unhealthy and still votes", why, StringComparison.Ordinal);
+        Configure(Members([0, 1, 2, 3, 4, 5]));
+        Act(EventAction.Demote, 1, Members([0, 2, 3, 4, 5], 1));
+    }
+
+    // Goal: of an odd number of voters the unhealthy one goes before its successor is promoted, and of an even number after.
+    [Theory]
+    [InlineData(3, EventAction.Demote, false)]
+    [InlineData(3, EventAction.Promote, true)]
+    [InlineData(4, EventAction.Demote, true)]
+    [InlineData(4, EventAction.Promote, false)]
+    public void The_number_of_voters_decides_what_comes_first(int count, EventAction action, bool isWrong)
+    {
+        _judges = [_order];
+        Meet(1, 2, 3, 4);
+        (_zones[0], _zones[1], _zones[2], _zones[3], _zones[4]) = ("a", "b", "c", "d", "b");
+        Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
+        int[] voters = [.. Enumerable.Range(0, count)];
+        Configure(Members(voters, 4));
+        Show([.. voters, 4], unhealthy: 1);
+        Exception? found = Record.Exception(() => Act(
+            action,
+            action == EventAction.Demote ? 1 : 4,
+            action == EventAction.Demote ? Members([.. voters.Except([1])], 1, 4) : Members([.. voters, 4])));
+        Assert.Equal(isWrong, found is ViolationException);
+    }
+
+    // Goal: leadership moves only when the leader is the last older voter, and only to a newer one.
+    [Theory]
+    [InlineData(new[] { 0, 2, 3 }, 2, null)]
+    [InlineData(new[] { 0, 1, 2, 3 }, 2, "other older servers still vote")]
+    [InlineData(new[] { 0, 1, 2, 3 }, 1, "that server runs no newer version")]
+    [InlineData(new[] { 0, 2 }, 2, "id3 is stable and has no vote")]
+    public void Leadership_moves_last(int[] voters, int successor, string? why)
+    {
+        _judges = [_order];
+        Meet(1, 2, 3);
+        _versions[2] = _versions[3] = "2.0";
+        Configure(Members(voters, [.. Enumerable.Range(2, 2).Except(voters)]));
+        Show([0, 1, 2, 3]);
+        _model.Raised(0, Forge.Issued(EventAction.TransferLeadership, successor));
+        ServerObservation seen = _leader.Say();
+        Exception? found =
+            Record.Exception(() => Observe(Otherwise(seen, seen.Now with { TransferTarget = new($"id{successor}") })));
+        Assert.Equal(why, found?.Message.Split("although ")[^1]);
+        Assert.True(_order.HasJudged);
     }
 
     private void Stop(params int[] servers)
@@ -292,32 +403,31 @@ public sealed class PolicyActsTests
         }
     }
 
-    // Sets the leader's state, in which the given servers are healthy.
-    private void Show(int[] healthy) => _state = new AutopilotState
+    // Sets the leader's state, in which the given servers are alive and stable.
+    private void Show(int[] servers, int unhealthy = -1) => _state = new AutopilotState
     {
+        FirstStateTime = new(0),
         Servers =
         [
-            .. healthy.Select(server => new AutopilotServerState
+            .. servers.Select(server => new AutopilotServerState
             {
                 Server = new AutopilotServer
                 {
                     Id = new($"id{server}"),
                     Version = _versions.GetValueOrDefault(server, "1.0"),
-                    Meta = _tagsZones
-                        ? TagsOf(ServerTraits.ZoneTag, _zones.GetValueOrDefault(server, "none"))
+                    NodeStatus = NodeStatus.Alive,
+                    Meta = server == _replica ? TagsOf(ServerTraits.NonVoterTag, "1")
+                        : _tagsZones ? TagsOf(ServerTraits.ZoneTag, _zones.GetValueOrDefault(server, "none"))
                         : SortedTags.Empty,
                 },
-                Health = new(true, new(0)),
+                Health = new(server != unhealthy, new(0)),
             }),
         ],
     };
 
     private void Act(EventAction action, int server, Configuration after)
     {
-        ServerEvent told = Forge.Issued(action, server);
-        _quorum.Raised(0, told);
-        _tolerance.Raised(0, told);
-        _replaced.Raised(0, told);
+        _model.Raised(0, Forge.Issued(action, server));
         Configure(after);
     }
 
@@ -330,8 +440,10 @@ public sealed class PolicyActsTests
         _history.Observe(observation);
         _settings.Observe(observation);
         _registry.Observe(observation);
-        _quorum.Observe(observation);
-        _tolerance.Observe(observation);
-        _replaced.Observe(observation);
+        _model.Observe(observation);
+        foreach (IChecker judge in _judges)
+        {
+            judge.Observe(observation);
+        }
     }
 }

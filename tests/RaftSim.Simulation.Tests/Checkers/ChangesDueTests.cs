@@ -8,8 +8,8 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checker with forged autopilots that fail to promote servers. Source: docs/AUTOPILOT.md.</summary>
-public sealed class VotesGivenTests
+/// <summary>Tests the checker with forged autopilots that fail to act. Source: docs/AUTOPILOT.md.</summary>
+public sealed class ChangesDueTests
 {
     private const int Enough = 30;
 
@@ -18,19 +18,22 @@ public sealed class VotesGivenTests
     private readonly CommitHistory _history = new();
     private readonly SettingsHistory _settings;
     private readonly ServerRegistry _registry;
-    private readonly VotesGiven _checker;
+    private readonly AutopilotModel _model;
+    private readonly ChangesDue _checker;
     private readonly Forge _leader = new(0);
     private readonly SortedDictionary<int, Part> _parts = [];
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
     private WallTime _firstStateTime;
 
-    public VotesGivenTests()
+    public ChangesDueTests()
     {
         _settings = new SettingsHistory(_history, new LastObservedIndex());
         Contacts contacts = new(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Duration.Seconds(5), _state));
+        contacts.Leads(0, new(1));
         _registry = new ServerRegistry(number => TrueServer.Of(_parts[number].Of(number).Server));
-        _checker = new VotesGiven(_settings, contacts, _registry);
+        _model = new AutopilotModel(_settings, contacts, _registry);
+        _checker = new ChangesDue(_model, contacts, _ => Duration.Seconds(10));
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
     }
@@ -47,12 +50,12 @@ public sealed class VotesGivenTests
 
         foreach (Part waiting in new Part[]
         {
-            new(SinceSeconds: 105), new(IsHealthy: false), new(Version: ""), new(IsReplica: true),
+            new(SinceSeconds: 10_000), new(IsHealthy: false, IsAlive: true), new(Version: ""), new(IsReplica: true),
         })
         {
             Have(1, waiting);
             Configure(Members([0], 1));
-            Show(Enough, seconds: 0);
+            Show(Enough);
         }
     }
 
@@ -85,11 +88,12 @@ public sealed class VotesGivenTests
 
         Have(2, new Part(Votes: true, Zone: "a"));
         Have(3, new Part(Zone: "a"));
+        Set(Zones with { CleanupDeadServers = false });
         Configure(Members([0, 1, 2], 3));
         Show(Enough);
     }
 
-    // Goal: no false alarm after a change of members, settings or leader, because autopilot then gets the full time again.
+    // Goal: no false alarm after a change of members, contacts, settings or leader: autopilot gets the full time again.
     [Fact]
     public void A_change_restarts_the_deadline()
     {
@@ -99,6 +103,8 @@ public sealed class VotesGivenTests
         Configure(Members([0], 1));
         Show(Some);
         Configure(Members([0], 1));
+        Show(Some);
+        Raise(Forge.Issued(EventAction.Contact, 1) with { Code = new(EventAction.Contact, EventPhase.Done) });
         Show(Some);
         Set(AutopilotConfig.Default with { MinQuorum = 3 });
         Show(Some);
@@ -125,7 +131,7 @@ public sealed class VotesGivenTests
         Show(1);
         Have(1, new Part(SinceSeconds: sinceSeconds));
         Compute();
-        _checker.Raised(0, Forge.Issued(EventAction.Promote, 1));
+        Raise(Forge.Issued(EventAction.Promote, 1));
         Configure(Members([0, 1]));
         Assert.Equal(isDue, _checker.HasJudged);
     }
@@ -136,19 +142,20 @@ public sealed class VotesGivenTests
     public void A_new_leader_does_not_wait_for_stability()
     {
         Have(0, new Part(Votes: true));
-        Have(1, new Part(SinceSeconds: 120));
+        Have(1, new Part(SinceSeconds: 10_000));
         Configure(Members([0], 1));
-        Show(Enough, seconds: 0);
-        _firstStateTime = new(Duration.Seconds(95).Nanos);
-        Caught(_checker, () => Show(Enough, seconds: 0));
+        Show(Enough);
+        Set(AutopilotConfig.Default with { ServerStabilizationTime = Duration.Seconds(60) });
+        _firstStateTime = new(_now.Nanos);
+        Caught(_checker, () => Show(Enough));
     }
 
     // Goal: no false alarm if autopilot tries a promotion again in each round because Raft refuses it, as the server
     // has not caught up. The same holds for a demotion before it, because a failure ends the round.
     [Theory]
-    [InlineData(EventAction.Promote, EventPhase.Issued)]
-    [InlineData(EventAction.Demote, EventPhase.Failed)]
-    public void A_vote_that_is_refused_again_and_again_is_no_fault_of_autopilot(EventAction action, EventPhase phase)
+    [InlineData(EventAction.Promote)]
+    [InlineData(EventAction.Demote)]
+    public void A_vote_that_is_refused_again_and_again_is_no_fault_of_autopilot(EventAction action)
     {
         Have(0, new Part(Votes: true));
         Have(1, new Part());
@@ -156,10 +163,10 @@ public sealed class VotesGivenTests
         for (int round = 0; round < Enough; round++)
         {
             Show(4);
-            _checker.Raised(0, Forge.Issued(action, 1) with { Code = new(action, phase) });
+            Raise(Forge.Issued(action, 1));
         }
 
-        _checker.Raised(0, Forge.Issued(EventAction.Demote, 2));
+        Raise(Forge.Issued(EventAction.Demote, 2));
         Caught(_checker, () => Show(Enough));
     }
 
@@ -183,19 +190,31 @@ public sealed class VotesGivenTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: no false alarm if only a read replica runs the newest version. All promotions then wait for other servers
-    // with that version. Found by seed 310000194.
+    // Goal: no false alarm if only a read replica runs the newest version. The upgrade then waits for other servers with that
+    // version. Found by seed 310000194.
     [Fact]
     public void Votes_wait_for_the_version_of_a_replica()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(Version: "2.0"));
+        Set(Zones);
+        Have(0, new Part(Votes: true, Zone: "a"));
+        Have(1, new Part(Version: "2.0", Zone: "a"));
         Have(2, new Part(Version: "3.0", IsReplica: true));
         Configure(Members([0], 1, 2));
         Show(Enough);
         Have(2, new Part(Version: "2.0", IsReplica: true));
         Configure(Members([0], 1, 2));
         Caught(_checker, () => Show(Enough));
+    }
+
+    // Goal: a dead server that stays for longer than a round is detected.
+    [Fact]
+    public void A_dead_server_that_is_not_removed_is_detected()
+    {
+        Have(0, new Part(Votes: true));
+        Have(1, new Part(IsHealthy: false));
+        Configure(Members([0], 1));
+        Show(11);
+        Assert.Equal("dead-removed", Assert.Throws<ViolationException>(() => Show(1)).Checker);
     }
 
     // Goal: a voter that autopilot removed is due its vote when it returns in a newer version, even if the leader has
@@ -211,13 +230,15 @@ public sealed class VotesGivenTests
         Have(1, new Part(Votes: true));
         Have(2, new Part(Votes: true));
         Configure(Members([0, 1, 2]));
-        if (removedBy is "autopilot" or "both")
+        Show(1);
+        bool isMissed = removedBy is "autopilot" or "both";
+        if (isMissed)
         {
-            _checker.Raised(0, Forge.Issued(EventAction.RemoveFailed, 2));
+            Raise(Forge.Issued(EventAction.RemoveFailed, 2));
         }
 
         Observe(_leader.Say(role: removedBy is "another leader" ? RaftRole.Follower : RaftRole.Leader));
-        Configure(new(Members([0, 1]).Servers) { Absent = [new(new("id2"), new(1, 2))] });
+        Configure(new(Members([0, 1]).Servers) { Absent = [new(new("id2"), new(1, 2)) { IsMissed = isMissed }] });
         if (removedBy is "both")
         {
             Configure(Members([0, 1]));
@@ -236,23 +257,43 @@ public sealed class VotesGivenTests
         }
     }
 
-    // Goal: no false alarm if more servers voted during an upgrade than before it. They need no replacement, unless the
-    // leader has recorded that they do.
+    // Goal: no false alarm if more servers voted during an upgrade than before it. They need no replacement, whatever the
+    // leader has recorded.
     [Fact]
-    public void Voters_that_an_upgrade_adds_count_only_if_they_are_recorded()
+    public void Voters_that_an_upgrade_adds_do_not_count()
     {
         Have(0, new Part(Votes: true));
         Have(1, new Part(Votes: true));
         Configure(Members([0, 1]));
         Have(2, new Part(Votes: true, Version: "2.0"));
         Configure(Members([0, 1, 2]));
-        _checker.Raised(0, Forge.Issued(EventAction.RemoveFailed, 2));
+        Raise(Forge.Issued(EventAction.RemoveFailed, 2));
         Configure(Members([0, 1]));
         Have(2, new Part(Version: "2.0"));
         Configure(Members([0, 1], 2));
         Show(Enough);
         Configure(new(Members([0, 1], 2).Servers) { Upgrade = new(3, "2.0") });
-        Caught(_checker, () => Show(Enough));
+        Show(Enough);
+    }
+
+    // Goal: an upgrade that waits for more newer servers than voted before it is detected, whatever the leader has recorded.
+    [Fact]
+    public void A_count_that_is_too_high_is_detected()
+    {
+        Have(0, new Part(Votes: true));
+        Have(1, new Part(Version: "2.0"));
+        Configure(Members([0], 1));
+        Show(1);
+        Raise(Forge.Issued(EventAction.Promote, 1));
+        Configure(new(Members([0, 1]).Servers) { Upgrade = new(3, "2.0") });
+        Have(1, new Part(Votes: true, Version: "2.0"));
+        Assert.Equal("upgrade-ends", Assert.Throws<ViolationException>(() => Show(Enough)).Checker);
+    }
+
+    private void Raise(ServerEvent raised)
+    {
+        _model.Raised(0, raised);
+        _checker.Raised(0, raised);
     }
 
     private void Have(int server, Part part)
@@ -262,13 +303,15 @@ public sealed class VotesGivenTests
     }
 
     // Shows the given number of the leader's states to the checker, each computed again.
-    private void Show(int states, int seconds = 1)
+    private void Show(int states)
     {
         for (int i = 0; i < states; i++)
         {
-            _now += Duration.Seconds(seconds);
+            _now += Duration.Seconds(1);
             Compute();
-            Observe(_leader.Say());
+            RaftStatus status = _leader.Say().Now;
+            ShownState shown = new(0, _state!, _settings.AsOf(status.Commit)!, status, _leader.Log);
+            _checker.Judge(shown, _model.Describe(shown));
         }
     }
 
@@ -286,12 +329,13 @@ public sealed class VotesGivenTests
     {
         _history.Observe(observation);
         _settings.Observe(observation);
+        _model.Observe(observation);
         _checker.Observe(observation);
     }
 
     private sealed record Part(
         bool Votes = false, bool IsHealthy = true, string Zone = "", string Version = "1.0", bool IsReplica = false,
-        int SinceSeconds = 0)
+        int SinceSeconds = 0, bool IsAlive = false)
     {
         public AutopilotServerState Of(int server) => new()
         {
@@ -300,7 +344,7 @@ public sealed class VotesGivenTests
                 Id = new($"id{server}"),
                 Version = Version,
                 Meta = Tags,
-                NodeStatus = IsHealthy ? NodeStatus.Alive : NodeStatus.Failed,
+                NodeStatus = IsHealthy || IsAlive ? NodeStatus.Alive : NodeStatus.Failed,
             },
             State = (Votes, server) switch { (_, 0) => RaftState.Leader, (true, _) => RaftState.Voter, _ => RaftState.NonVoter },
             Health = new(IsHealthy, new(Duration.Seconds(SinceSeconds).Nanos)),

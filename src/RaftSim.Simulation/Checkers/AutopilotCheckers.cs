@@ -1,0 +1,27 @@
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>Connects the checkers of autopilot to their model.</summary>
+internal static class AutopilotCheckers
+{
+    /// <summary>Returns the model and the checkers, in the order in which they must observe a step.</summary>
+    public static IChecker[] Of(
+        SettingsHistory settings, Contacts contacts, HealthTruth health, ServerRegistry registry, Func<int, Duration?> roundOf)
+    {
+        AutopilotModel model = new(settings, contacts, registry);
+        ChangesDue due = new(model, contacts, roundOf);
+        PolicyReport report = new();
+        health.Shown = shown =>
+        {
+            Electorate view = model.Describe(shown);
+            report.Judge(shown.Server, shown.State, view);
+            due.Judge(shown, view);
+        };
+        return
+        [
+            model, health,
+            new AutopilotSafety(model, settings, contacts, health, registry),
+            new QuorumKept(model, contacts, registry), new ToleranceKept(model), new VotersReplaced(model),
+            new StepsInOrder(model), due, report,
+        ];
+    }
+}

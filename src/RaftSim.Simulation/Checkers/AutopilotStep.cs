@@ -1,0 +1,58 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>The things that an autopilot can do.</summary>
+internal enum AutopilotAct : byte
+{
+    /// <summary>It did nothing.</summary>
+    None,
+
+    /// <summary>It removed a server.</summary>
+    Removal,
+
+    /// <summary>It gave a server a vote.</summary>
+    Promotion,
+
+    /// <summary>It took a server's vote.</summary>
+    Demotion,
+
+    /// <summary>It began to transfer leadership.</summary>
+    Transfer,
+}
+
+/// <summary>One thing that the autopilot of a leader has done.</summary>
+/// <param name="Leader">The number of the leader.</param>
+/// <param name="Term">Its term.</param>
+/// <param name="Act">What it did.</param>
+/// <param name="Subject">The affected server, as it was configured before.</param>
+/// <param name="Views">The members before, as the leader knew them, by each of the settings that it may have used.</param>
+/// <param name="BeginsRound">Whether this is certainly the first action of its round.</param>
+internal sealed record AutopilotStep(
+    int Leader, Term Term, AutopilotAct Act, ConfiguredServer Subject, Electorate[] Views, bool BeginsRound)
+{
+    /// <summary>Fails if a rule objects to this step, whichever settings the leader used.</summary>
+    /// <param name="checker">The name of the checker.</param>
+    /// <param name="objection">Returns what is wrong, given the members and the subject; null for nothing.</param>
+    public void Require(string checker, Func<Electorate, Elector, string?> objection)
+    {
+        string?[] found = Array.ConvertAll(Views, view => view.Find(Subject.Id) is { } subject ? objection(view, subject) : null);
+        if (found.Length > 0 && Array.TrueForAll(found, static why => why is not null))
+        {
+            throw Wrong(checker, found[0]!);
+        }
+    }
+
+    /// <summary>Returns a violation. The reason continues a sentence that ends with the subject.</summary>
+    public ViolationException Wrong(string checker, string why)
+    {
+        string verb = Act switch
+        {
+            AutopilotAct.Removal => "removed",
+            AutopilotAct.Promotion => "promoted",
+            AutopilotAct.Demotion => "demoted",
+            _ => "transferred leadership to",
+        };
+        return new(checker, $"the autopilot of server {Leader}, leader of term {Term}, {verb} {Subject.Id}, {why}");
+    }
+}

@@ -1,0 +1,82 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks that autopilot acts, even during faults: no change stays <see cref="DueChange">due</see> for longer than the time
+/// between two rounds. An attempt is enough, because Raft may refuse it, for example a vote for a server that has not caught
+/// up. Source: docs/AUTOPILOT.md, "Cadence".
+/// </summary>
+/// <param name="model">The model of autopilot.</param>
+/// <param name="contacts">Provides the clocks of a server.</param>
+/// <param name="roundOf">Returns the time between a server's rounds; null while its autopilot must not act.</param>
+internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<int, Duration?> roundOf) : IChecker
+{
+    private readonly PerServer<Wait> _waits = new(_ => new Wait());
+
+    /// <inheritdoc/>
+    public string Name => "votes-given";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        // A server may fail and return between two states, and a round may have seen that.
+        if (raised.Code.Action == EventAction.Contact
+            || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
+        {
+            _waits[server].Since = null;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        // A vote that is given at once was due, too.
+        if (HasJudged == false && model.Step is { Act: AutopilotAct.Promotion, Views: [var view] })
+        {
+            HasJudged = DueChange.MissingVote(view) is not null;
+        }
+    }
+
+    /// <summary>Judges a leader's new state.</summary>
+    public void Judge(in ShownState shown, Electorate view)
+    {
+        Wait wait = _waits[shown.Server];
+        ServerSight sight = contacts.Look(shown.Server);
+        DueChange? due = ReferenceEquals(view, wait.View) ? wait.Due : DueChange.In(view);
+        (Term, LogIndex, bool) era = (
+            shown.Status.Term, shown.Status.ConfigurationIndex, AutopilotModel.IsYoung(shown.State, shown.Config, sight.Wall));
+        bool isSame = due == wait.Due && era == wait.Era && ReferenceEquals(shown.Config, wait.View?.Config);
+        bool isBusy = shown.Status.ConfigurationIndex > shown.Status.Commit || !shown.Status.TransferTarget.IsNone;
+        (wait.View, wait.Due, wait.Era) = (view, due, era);
+        if (due is null || isBusy || roundOf(shown.Server) is not { } round)
+        {
+            wait.Since = null;
+            return;
+        }
+
+        HasJudged = true;
+        MonoTime since = (isSame ? wait.Since : null) ?? sight.Now;
+        wait.Since = since;
+        if (sight.Now - since > round)
+        {
+            throw new ViolationException(due.Checker, $"the autopilot of server {shown.Server}, leader of term "
+                + $"{shown.Status.Term}, did nothing for {(sight.Now - since).Rounded()}, although {due.Why}");
+        }
+    }
+
+    // What was due in a leader's latest state, and since when autopilot could have done it.
+    private sealed class Wait
+    {
+        public Electorate? View { get; set; }
+
+        public DueChange? Due { get; set; }
+
+        public (Term Term, LogIndex Configuration, bool IsYoung) Era { get; set; }
+
+        public MonoTime? Since { get; set; }
+    }
+}

@@ -1,0 +1,61 @@
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks the order of autopilot's steps: promotions come before demotions, except that one unhealthy voter of an odd number
+/// goes first; unhealthy voters go before healthy ones; and leadership moves last, to a server that stays. Source:
+/// docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
+/// </summary>
+/// <param name="model">The model of autopilot.</param>
+internal sealed class StepsInOrder(AutopilotModel model) : IChecker
+{
+    /// <inheritdoc/>
+    public string Name => "steps-in-order";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (model.Step is not { Act: not AutopilotAct.Removal } step)
+        {
+            return;
+        }
+
+        HasJudged = true;
+        step.Require(Name, (view, subject) =>
+        {
+            bool isOdd = view.Voters.Length % 2 == 1;
+            string? first = step.Act switch
+            {
+                AutopilotAct.Promotion => isOdd && step.BeginsRound ? DueChange.UnhealthyVote(view) : null,
+                AutopilotAct.Demotion when !subject.IsHealthy => isOdd ? null : DueChange.MissingVote(view),
+                AutopilotAct.Demotion => DueChange.MissingVote(view) ?? DueChange.UnhealthyVote(view)
+                    ?? (subject.Zone.Length == 0 && view.IsOlder(subject) && !subject.IsReplica ? UnhealthyOlder(view) : null),
+                _ => WhyLeaderStays(view, subject) ?? DueChange.MissingVote(view),
+            };
+            return first is null ? null : $"although {first}";
+        });
+    }
+
+    private static string? UnhealthyOlder(Electorate view) =>
+        view.IsAboveMinQuorum && Array.Find(view.Older, static one => one.IsUnhealthyVoter) is { } older
+            ? $"{older.Id} is unhealthy and still votes"
+            : null;
+
+    private static string? WhyLeaderStays(Electorate view, Elector successor)
+    {
+        if (!successor.IsHealthyVoter || successor.IsReplica)
+        {
+            return "that server is not fit to lead";
+        }
+
+        return view.Leader is not { IsReplica: false } leader ? null
+            : !view.IsOlder(leader) || view.IsOlder(successor) || !successor.IsKnown ? "that server runs no newer version"
+            : !view.MayTakeOver ? "the newer servers are too few to take over"
+            : Array.Exists(view.Older, one => one.Votes && one != leader && MayGo(one)) ? "other older servers still vote"
+            : null;
+
+        bool MayGo(Elector voter) => view.IsAboveMinQuorum || (voter.IsHealthy && view.Config.EnableRedundancyZones);
+    }
+}
