@@ -23,6 +23,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private readonly List<ILookout> _lookouts = [];
     private readonly PerServer<TokenGate?> _gates = new(_ => null);
     private readonly IReadOnlyList<Decision>? _only = world.OnlyStrikes;
+    private Func<bool>? _awaited;
     private long _halfAt;
     private bool _isResting;
     private bool _isCalm;
@@ -83,6 +84,9 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
+    /// <summary>Puts off all strikes until a condition is true, but for half of the run at most.</summary>
+    public void WaitFor(Func<bool> isSo) => _awaited = isSo;
+
     /// <summary>
     /// Stops new faults and random message loss. In most worlds all lasting faults end, too, and every server is
     /// started; in the others they take their course.
@@ -140,7 +144,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
             return;
         }
 
-        if (GivesWay(kind))
+        _awaited = _awaited?.Invoke() == false && world.Timeline.Now < _halfAt ? _awaited : null;
+        if (_awaited is not null || GivesWay(kind))
         {
             Schedule(kind, world.Timeline.Now + _again.Nanos);
             return;

@@ -5,11 +5,13 @@ namespace RaftSim.Simulation.Faults;
 
 /// <summary>
 /// Does the work of operators in an upgrade that adds new servers beside the old ones. It restarts the existing servers
-/// with the longer list of servers and starts the new ones. In half of all worlds it also takes the old ones away, one
-/// by one, when autopilot says that they may go. This is part of the make-up of a world and no fault.
+/// with the longer list of servers and starts the new ones, often some of them late. In half of all worlds it also takes
+/// the old ones away, one by one, when autopilot says that they may go. This is part of the make-up of a world and no fault.
 /// </summary>
 internal sealed class Handover(SimWorld world, FaultInjector injector, Duration duration)
 {
+    private const int LateMax = 2;
+
     private static readonly Duration _lookEvery = Duration.Seconds(1);
 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Handover);
@@ -24,17 +26,39 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         }
 
         int founders = world.ServerCount - world.Options.Newcomers;
-        Duration start = _draw.Between(HandoverKey.Start, Duration.Zero, duration / 4);
-        Duration step = _draw.Between(HandoverKey.Step, Duration.Milliseconds(100), Duration.Seconds(1));
-        for (int i = 0; i < world.ServerCount; i++)
+        bool isFirst = !injector.IsByName && _draw.PerMille(HandoverKey.IsFirst, 500);
+        Duration start = _draw.Between(HandoverKey.Start, Duration.Zero, isFirst ? _lookEvery : duration / 4);
+        Duration step = _draw.Between(HandoverKey.Step, Duration.Milliseconds(100), isFirst ? _lookEvery / 4 : _lookEvery);
+        int spare = world.Options.Newcomers - world.FewestVoters;
+        int late = Math.Clamp(
+            isFirst ? spare : _draw.Below(HandoverKey.Late, 4), 0, Math.Min(LateMax, world.Options.Newcomers - 1));
+        if (isFirst)
         {
-            int server = i;
-            injector.Later(start + (step * i), () => Prepare(server, isNew: server >= founders));
+            // In a storm, few leaders last for long enough to take an upgrade through all of its steps.
+            injector.WaitFor(() => world.Leader >= founders);
+        }
+
+        // A leader that has just been elected would not wait for the newcomers to become stable.
+        Duration pause = isFirst ? world.Servers[0].Options.InitialAutopilot.ServerStabilizationTime : Duration.Zero;
+        for (int i = 0; i < world.ServerCount - late; i++)
+        {
+            (int server, bool isNew) = (i, i >= founders);
+            injector.Later(start + (step * i) + (isNew ? pause : Duration.Zero), () => Prepare(server, isNew));
+        }
+
+        Duration end = start + (step * world.ServerCount) + pause;
+        if (late > 0)
+        {
+            Duration latest = world.Now
+                + (late > spare ? _draw.Between(HandoverKey.Latest, duration / 6, duration / 2) : duration * 2);
+            injector.Later(end, () => AdmitLate(latest));
         }
 
         if (_draw.PerMille(HandoverKey.Retires, 500))
         {
-            injector.Later(start + (step * world.ServerCount), Look);
+            // Until then the old servers can step in for new ones that fail.
+            Duration patience = _draw.Between(HandoverKey.Patience, Duration.Zero, duration * 2 / 3);
+            injector.Later(end + patience, Look);
         }
     }
 
@@ -47,6 +71,24 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         else if (world.Relist(server))
         {
             injector.RestartLater(server, Duration.Milliseconds(100));
+        }
+    }
+
+    // Late servers come when the votes begin to move, so that they are not stable yet when autopilot takes its next steps. If
+    // it cannot begin without them, it is kept waiting for a while.
+    private void AdmitLate(Duration latest)
+    {
+        bool isMoving = world.Leader is int leader && world.Node(leader).AutopilotState?.Upgrade?.Status
+            is UpgradeStatus.Promoting or UpgradeStatus.Demoting or UpgradeStatus.LeaderTransfer;
+        if (!isMoving && world.Now < latest)
+        {
+            injector.Later(_lookEvery / 4, () => AdmitLate(latest));
+            return;
+        }
+
+        for (int server = 0; server < world.ServerCount; server++)
+        {
+            world.Admit(server);
         }
     }
 
@@ -111,5 +153,9 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         public const ushort Start = 1;
         public const ushort Step = 2;
         public const ushort Retires = 3;
+        public const ushort Late = 4;
+        public const ushort Latest = 5;
+        public const ushort Patience = 6;
+        public const ushort IsFirst = 7;
     }
 }

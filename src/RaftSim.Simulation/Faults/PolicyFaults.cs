@@ -17,7 +17,7 @@ internal static class PolicyFaults
     [
         new(FaultKind.ZoneLoss, 20, LoseZone),
         new(FaultKind.ZoneCut, 20, CutZone),
-        new(FaultKind.Cascade, 30, Cascade),
+        new(FaultKind.Cascade, 15, Cascade),
         new(FaultKind.UpgradeTransfer, 10, TransferInUpgrade),
         new(FaultKind.SettingsRace, 20, Race),
     ];
@@ -162,14 +162,15 @@ internal static class PolicyFaults
         ? _longOutage + strike.Draw.Around(ZoneKey.LongSpan, _longOutage)
         : strike.Span;
 
-    // Returns the servers in the zone of the leader or, in the other half of the cases, of any server; none if it has
-    // no zone.
+    // Returns the servers in the zone of the leader or, in the other half of the cases, of any server. A server without
+    // a zone is a zone of its own, unless the fault was requested by name and still waits for a real one.
     private static int[] ZoneToStrike(FaultStrike strike)
     {
         SimWorld world = strike.World;
         string zone = world.ZoneTagOf(strike.LeaderOrServer);
+        int[] alone = strike.IsAboutPolicy && !strike.IsOverdue ? [strike.LeaderOrServer] : [];
         return zone.Length == 0
-            ? []
+            ? Array.FindAll(alone, world.IsHere)
             : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsHere(server)
                 && string.Equals(world.ZoneTagOf(server), zone, StringComparison.Ordinal))];
     }

@@ -14,13 +14,21 @@ internal sealed record ClusterShape
 {
     private const int ShapedPerMille = 700;
     private const int FoundersMin = 3;
-    private const int FoundersMax = 6;
+    private const int FoundersMax = 5;
 
     private static readonly FaultKind[] _named = [FaultKind.ZoneLoss, FaultKind.ZoneCut, FaultKind.UpgradeTransfer];
 
     // A cluster with two voters survives none of these.
     private static readonly FaultKind[] _losing =
         [FaultKind.Wipe, FaultKind.LyingSync, FaultKind.MisdirectedWrite, FaultKind.BitRot];
+
+    // Each pair is in the wrong order, or equal, by some careless comparison.
+    private static readonly (string, string)[] _tags = [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
+    private static readonly (string, string)[] _builds =
+    [
+        ("0.1.0", "0.2.0"), ("0.9.0+z", "0.10.0+a"), ("0.2.0-rc.1", "0.2.0"), ("0.2.0-beta.2", "0.2.0-beta.10"),
+        ("0.2.0-9", "0.2.0-1a"), ("0.2.0-alpha", "0.2.0-alpha.1"), ("0.2.0-alpha.2", "0.2.0-beta.1"),
+    ];
 
     private ClusterShape(int founders) => Founders = founders;
 
@@ -42,11 +50,29 @@ internal sealed record ClusterShape
     /// <summary>The number of zones; 0 for none.</summary>
     public int Zones { get; private init; }
 
+    /// <summary>The number of further zones that only newcomers have.</summary>
+    public int NewZones { get; private init; }
+
+    /// <summary>Whether the newcomers fill the zones from the last to the first, so that new zones come first.</summary>
+    public bool IsReversed { get; private init; }
+
+    /// <summary>
+    /// The stabilization time in health checks, if autopilot acts after every second one; 0 for the usual times. With those,
+    /// a run is over before much can happen in an upgrade, and a server is always stable after one round.
+    /// </summary>
+    public int StableChecks { get; private init; }
+
     /// <summary>Whether the first founder and the first newcomer have no zone although others have one.</summary>
     public bool HasLoner { get; private init; }
 
     /// <summary>Whether tags of the servers decide which version is newer, instead of the build versions.</summary>
     public bool IsCustom { get; private init; }
+
+    /// <summary>The version tags of the older servers and of the newcomers.</summary>
+    public (string Older, string Newer) Tags { get; private init; }
+
+    /// <summary>An older and a newer build version.</summary>
+    public (string Older, string Newer) Builds { get; private init; }
 
     /// <summary>The number of servers in the end.</summary>
     public int Servers => Founders + Replicas + Newcomers;
@@ -121,19 +147,23 @@ internal sealed record ClusterShape
 
         if (IsCustom)
         {
-            tags[ServerTraits.VersionTag] = isNew ? "1.1" : "1.0.9";
+            tags[ServerTraits.VersionTag] = isNew ? Tags.Newer : Tags.Older;
         }
 
+        Duration check = options.AutopilotStateInterval;
         return options with
         {
+            AutopilotReconcileInterval = StableChecks > 0 ? check * 2 : options.AutopilotReconcileInterval,
             Meta = new ReadOnlyDictionary<string, string>(tags),
 
             // If the tags decide, the build versions say the opposite.
-            Version = (isNew, IsCustom) switch { (false, _) => options.Version, (_, true) => "0.0.9", _ => "0.2.0" },
+            Version = Newcomers == 0 ? options.Version : isNew == IsCustom ? Builds.Older : Builds.Newer,
             InitialAutopilot = options.InitialAutopilot with
             {
                 EnableRedundancyZones = Zones > 0,
                 EnableCustomUpgrades = IsCustom,
+                ServerStabilizationTime =
+                    StableChecks > 0 ? check * StableChecks : options.InitialAutopilot.ServerStabilizationTime,
             },
         };
     }
@@ -143,8 +173,8 @@ internal sealed record ClusterShape
 
     private static int ZonesOf(Draw draw, bool isAsked) => draw.Below(ShapeKey.Zones, 8) switch
     {
-        0 when !isAsked => 0,
-        < 4 => 2,
+        < 3 when !isAsked => 0,
+        0 or 3 => 2,
         7 => 4,
         _ => 3,
     };
@@ -152,28 +182,33 @@ internal sealed record ClusterShape
     private static ClusterShape Make(Draw draw, int zones, bool isNamed, bool losesDisks)
     {
         int founders = zones == 0
-            ? FoundersMin + draw.Below(ShapeKey.Founders, 2)
+            ? FoundersMin + (draw.Below(ShapeKey.Founders, 4) / 3)
             : Math.Max(FoundersMin, zones + draw.Below(ShapeKey.Founders, Math.Clamp(FoundersMax - zones, 0, 2 * zones) + 1));
         int replicas = draw.PerMille(ShapeKey.HasReplica, 300) ? 1 : 0;
         bool hasLoner = zones > 0 && draw.PerMille(ShapeKey.HasLoner, 125);
-        bool hasNewcomers = isNamed || draw.PerMille(ShapeKey.HasNewcomers, 700) || (zones == 0 && replicas == 0);
+        bool hasNewcomers = isNamed || draw.PerMille(ShapeKey.HasNewcomers, 750) || (zones == 0 && replicas == 0);
 
-        // Mostly as many newcomers as are needed to take over, or as there are founders; now and then one too few or
-        // one more.
+        // The newcomers are just enough to take over, or one too few, or they also have standbys, or the cluster grows,
+        // to the next odd size.
         int enough = zones == 0 ? founders : zones + (hasLoner ? 1 : 0);
-        int more = draw.Below(ShapeKey.MoreNewcomers, 8) switch
+        (int standbys, int growth) = draw.Below(ShapeKey.MoreNewcomers, 8) switch
         {
-            0 => losesDisks ? 0 : -1,
-            1 => 1,
-            < 5 => Math.Max(0, founders - enough),
-            _ => 0,
+            0 => (losesDisks ? 0 : -1, 0),
+            1 => (0, 0),
+            2 or 3 or 4 => (Math.Max(0, founders - enough), 0),
+            _ => (0, enough == 3 ? 2 : 1),
         };
         int newReplicas = hasNewcomers && replicas > 0 && draw.PerMille(ShapeKey.HasNewReplica, 500) ? 1 : 0;
         return new(founders)
         {
             Zones = zones,
             Replicas = replicas,
-            Newcomers = hasNewcomers ? enough + more + newReplicas : 0,
+            Newcomers = hasNewcomers ? enough + standbys + growth + newReplicas : 0,
+            NewZones = hasNewcomers && zones > 0 ? growth : 0,
+            IsReversed = draw.PerMille(ShapeKey.IsReversed, 300),
+            StableChecks = draw.Below(ShapeKey.StableChecks, 8) switch { 0 => 0, 1 => 1, 2 => 2, _ => 5 },
+            Tags = _tags[draw.Below(ShapeKey.Tags, _tags.Length)],
+            Builds = _builds[draw.Below(ShapeKey.Builds, _builds.Length)],
             NewReplicas = newReplicas,
             HasLoner = hasLoner,
             IsCustom = draw.PerMille(ShapeKey.IsCustom, 400),
@@ -183,9 +218,16 @@ internal sealed record ClusterShape
 
     private string ZoneOf(int server)
     {
-        int place = server >= Founders + Replicas ? server - Founders - Replicas : server;
-        place -= HasLoner ? 1 : 0;
-        return Zones == 0 || place < 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"z{place % Zones}");
+        bool isNew = server >= Founders + Replicas;
+        int place = (isNew ? server - Founders - Replicas : server) - (HasLoner ? 1 : 0);
+        if (Zones == 0 || place < 0)
+        {
+            return "";
+        }
+
+        int zones = Zones + (isNew ? NewZones : 0);
+        int zone = isNew && IsReversed ? zones - 1 - (place % zones) : place % zones;
+        return string.Create(CultureInfo.InvariantCulture, $"z{zone}");
     }
 
     // The keys of the shape of a world.
@@ -201,5 +243,9 @@ internal sealed record ClusterShape
         public const ushort HasLoner = 9;
         public const ushort IsCustom = 10;
         public const ushort NewcomersJoin = 11;
+        public const ushort IsReversed = 12;
+        public const ushort StableChecks = 13;
+        public const ushort Tags = 14;
+        public const ushort Builds = 15;
     }
 }
