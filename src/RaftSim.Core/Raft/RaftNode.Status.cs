@@ -34,6 +34,7 @@ public sealed partial class RaftNode
         || _log.LastTerm != status.LastTerm
         || _durability.DurableIndex != status.DurableIndex
         || _log.Start != status.LogStart
+        || SnapshotEnd != status.Snapshot
         || _configurations.LatestIndex != status.ConfigurationIndex
         || _vote != status.Vote
         || _leader != status.Leader

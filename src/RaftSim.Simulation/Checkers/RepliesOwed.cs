@@ -6,7 +6,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that a running server answers everything that it receives and that the rules do not let it drop. It answers
 /// an Append or a heartbeat of the leader that it follows within one election timeout of its own clock, unless its disk
-/// is still busy. It answers a caller's request within twice the time after which the request is given up.
+/// is still busy. The same holds for a heartbeat of an earlier term. It answers a caller's request within twice the time
+/// after which the request is given up.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
@@ -42,13 +43,18 @@ internal sealed class RepliesOwed(
         }
 
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        if (message.Term != follower.Term || message.From != follower.Leader || message.To != follower.Self
+        bool isOutdated = message.Kind == RaftMessageKind.Heartbeat && message.Term < follower.Term;
+        if (!(isOutdated || (message.Term == follower.Term && message.From == follower.Leader)) || message.To != follower.Self
             || !Senders.Has(follower.Configuration, envelope))
         {
             return;
         }
 
-        if (message.Kind == RaftMessageKind.Heartbeat)
+        if (isOutdated)
+        {
+            follower.Outdated ??= (at, message.From);
+        }
+        else if (message.Kind == RaftMessageKind.Heartbeat)
         {
             follower.Heartbeat ??= at;
 
@@ -65,6 +71,12 @@ internal sealed class RepliesOwed(
     public void Sent(int server, in Envelope envelope)
     {
         Follower follower = _followers[server];
+        if (follower.Outdated is { } outdated && outdated.From == envelope.To
+            && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.HeartbeatReply })
+        {
+            follower.Outdated = null;
+        }
+
         if (envelope.Message.Kind != ServerMessageKind.Raft || envelope.To != follower.Leader)
         {
             return;
@@ -117,6 +129,12 @@ internal sealed class RepliesOwed(
                 + $"{follower.Term}, for {bound}, although its disk is idle");
         }
 
+        if (follower.Outdated is { } outdated && follower.SteppedAt >= outdated.At + bound && couldAnswer(server))
+        {
+            throw new ViolationException(
+                Name, $"server {server} has not notified {outdated.From} of term {follower.Term}, although that server still leads");
+        }
+
         if (follower.IsCallerForgotten && isCallerForgotten(server))
         {
             throw new ViolationException(Name, $"server {server} is running but has not answered a caller");
@@ -145,6 +163,9 @@ internal sealed class RepliesOwed(
 
         /// <summary>When the first unanswered Append came, and the last index that it covers.</summary>
         public (MonoTime At, LogIndex Last)? Append { get; set; }
+
+        /// <summary>When the first unanswered heartbeat of an earlier term came, and its sender.</summary>
+        public (MonoTime At, ServerId From)? Outdated { get; set; }
 
         public MonoTime SteppedAt { get; set; }
 

@@ -287,7 +287,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
         ulong number = ++_counts[(int)kind];
         Draw draw = _draw.At((int)kind).At(number);
-        Duration gap = draw.Around(StrikeKey.Gap, FaultRates.MeanGap(world.Seed, kind));
+        Duration gap = draw.Around(StrikeKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
         if (number == 1 && IsOverdue(kind))
         {
             // The kind was requested by name, so it should strike in the first half of the run.

@@ -59,17 +59,23 @@ public sealed record FaultPlan
             return Kinds;
         }
 
+        if (FaultFocus.Of(seed, this) is { } focus)
+        {
+            return FaultFocus.KindsOf(seed, this, focus);
+        }
+
         Draw swarm = Draw.Of(seed, Concern.Swarm);
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
         // Ambushes find the most defects, so quiet worlds have them as often as others. Faults aimed at zones and
-        // upgrades strike only where these exist. Operators of tokens, saves and restores achieve little in a storm.
+        // upgrades strike only where these exist. The procedures of operators achieve little in a storm.
         return
         [
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, kind switch
             {
                 FaultKind.Ambush => AmbushPerMille,
-                FaultKind.Tokens or FaultKind.Save or FaultKind.Restore => OperatorPerMille,
+                FaultKind.Tokens or FaultKind.Save or FaultKind.Restore or FaultKind.Recovery or FaultKind.OldRelease
+                    or FaultKind.Upgrade => OperatorPerMille,
                 _ => IsAboutPolicy(kind) ? PolicyPerMille : perMille,
             })),
         ];

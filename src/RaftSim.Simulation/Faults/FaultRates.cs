@@ -5,11 +5,11 @@ internal static class FaultRates
 {
     /// <summary>
     /// Returns the average time between two strikes of a kind: a quarter, half, once or twice the value in the
-    /// catalogue.
+    /// catalogue. The kind that a world concentrates on has one of the first two.
     /// </summary>
-    public static Duration MeanGap(ulong seed, FaultKind kind)
+    public static Duration MeanGap(ulong seed, FaultPlan plan, FaultKind kind)
     {
-        int scale = Draw.Of(seed, Concern.Swarm).At((int)kind).Below(PlanKey.Gap, 4);
+        int scale = Draw.Of(seed, Concern.Swarm).At((int)kind).Below(PlanKey.Gap, FaultFocus.Of(seed, plan) == kind ? 2 : 4);
         return FaultCatalogue.MeanGap(kind) * (1L << scale) / 4;
     }
 

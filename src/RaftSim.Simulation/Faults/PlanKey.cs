@@ -9,4 +9,6 @@ internal static class PlanKey
     public const ushort Density = 4;
     public const ushort SpanMean = 6;
     public const ushort IsReckless = 7;
+    public const ushort Companions = 20;
+    public const ushort Companion = 21;
 }

@@ -27,5 +27,6 @@ internal enum Concern : byte
     StateFolder = 51,
     CalmAnswers = 60,
     OldRelease = 70,
+    Damage = 90,
     Services = 95,
 }

@@ -201,7 +201,7 @@ public sealed partial class SimWorld
         string[] gaps =
         [
             .. AskedKinds.Where(FaultCatalogue.Strikes)
-                .Select(kind => $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(Seed, kind).Rounded()}"),
+                .Select(kind => $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(Seed, _plan, kind).Rounded()}"),
         ];
         return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
     }

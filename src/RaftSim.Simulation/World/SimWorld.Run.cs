@@ -94,6 +94,11 @@ public sealed partial class SimWorld
                 {
                     new OperatorsServed(this).Require();
                 }
+
+                foreach (IFinalCheck check in _isSwarm ? _checkers.OfType<IFinalCheck>() : [])
+                {
+                    check.Finish();
+                }
             }
 
             RequireLogs();

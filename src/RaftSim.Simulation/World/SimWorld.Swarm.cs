@@ -55,7 +55,11 @@ public sealed partial class SimWorld
     }
 
     /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>
-    internal static int UsualSizeOf(ulong seed) => 3 + Draw.Of(seed, Concern.Swarm).At(SwarmPart).Below(SwarmKey.Servers, 3);
+    internal static int UsualSizeOf(ulong seed)
+    {
+        Draw draw = Draw.Of(seed, Concern.Swarm).At(SwarmPart);
+        return draw.PerMille(SwarmKey.IsTiny, 200) ? 1 + draw.Below(SwarmKey.Servers, 2) : 3 + draw.Below(SwarmKey.Servers, 3);
+    }
 
     internal static SimWorld MakeSwarm(
         ulong seed, int? servers, int? zones, FaultPlan plan, SwarmTraits calm, Func<SimOptions, SimOptions> adjust)
@@ -182,6 +186,7 @@ public sealed partial class SimWorld
             SnapshotBytes = 1L << (10 + draw.Below(SwarmKey.SnapshotBytes, 8)),
             SnapshotChunkBytes = 64 << draw.Below(SwarmKey.SnapshotChunkBytes, 5),
             TrailingEntries = draw.PerMille(SwarmKey.KeepsNoTrail, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
+            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200) ? 64L << draw.Below(SwarmKey.TrailingBytes, 6) : options.TrailingBytes,
         };
 
     // Draws the size of appends, from one entry to many, and of segments, from a few entries to some hundreds.
@@ -189,7 +194,9 @@ public sealed partial class SimWorld
     {
         ServerOptions limited = options with
         {
-            SegmentBytes = 4L << (10 + draw.Below(SwarmKey.SegmentBytes, 5)),
+            SegmentBytes = draw.PerMille(SwarmKey.HasLargeSegments, 60)
+                ? 3L << 19
+                : 4L << (10 + draw.Below(SwarmKey.SegmentBytes, 5)),
             LogMemoryBytes = draw.PerMille(SwarmKey.PagesLog, 400)
                 ? 4L << (10 + draw.Below(SwarmKey.LogMemoryBytes, 4))
                 : options.LogMemoryBytes,

@@ -42,4 +42,8 @@ internal static class SwarmKey
     public const ushort StateSyncDelay = 52;
     public const ushort PagesLog = 60;
     public const ushort LogMemoryBytes = 61;
+    public const ushort IsTiny = 90;
+    public const ushort HasLargeSegments = 91;
+    public const ushort LimitsTrail = 92;
+    public const ushort TrailingBytes = 93;
 }

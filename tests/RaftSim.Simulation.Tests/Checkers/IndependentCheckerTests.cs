@@ -18,6 +18,7 @@ public sealed class IndependentCheckerTests
         "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
         "IStateMachine.get_WakeAt",
+        "LogFormat.ReadSegmentHeader",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_EntriesInMemory", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
         "RecordTable.get_All",
@@ -25,7 +26,8 @@ public sealed class IndependentCheckerTests
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsStarted", "ServerNode.get_Raft", "ServerNode.get_State",
-        "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval", "ServerOptions.get_UncommittedEntriesMax",
+        "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval",
+        "ServerOptions.get_TrailingBytes", "ServerOptions.get_TrailingEntries", "ServerOptions.get_UncommittedEntriesMax",
         "SessionMap.Decode", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];

@@ -43,6 +43,22 @@ public sealed class OwedStepsTests
         Assert.Contains("did not vote for id1", why, StringComparison.Ordinal);
     }
 
+    // Goal: the leader of an earlier term must get an answer to its heartbeat, from which it learns the newer term.
+    [Fact]
+    public void An_outdated_leader_that_is_not_notified_is_detected()
+    {
+        _replies.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 2)]));
+        string why = Caught(_replies, () =>
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                Pass(1_000);
+                _replies.Received(0, Message(RaftMessageKind.Heartbeat, from: 1, term: 2));
+            }
+        });
+        Assert.Contains("has not notified id1 of term 3", why, StringComparison.Ordinal);
+    }
+
     // Goal: no false alarm if the vote is given. No vote is due while the server hears a leader, for a candidate with a
     // shorter log, after another vote, or if several messages arrive at once.
     [Fact]

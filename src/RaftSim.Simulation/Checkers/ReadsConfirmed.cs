@@ -1,0 +1,87 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks that a query that is not stale is answered only after a majority has vouched for the leader (dissertation §6.4). A
+/// voter vouches if it sends something after the query has begun, or if its promise for a lease lasted until then, in true
+/// time. A read without that is seldom stale, so the proof is checked and not only the answer.
+/// </summary>
+internal sealed class ReadsConfirmed(SimWorld world) : IChecker
+{
+    // The true time up to which each server has vouched.
+    private readonly PerServer<long> _until = new(_ => -1);
+
+    // The last time at which it was not clear which voters count: a configuration changed, or a copy of a server took part.
+    private long _unclearAt;
+
+    /// <inheritdoc/>
+    public string Name => "reads-confirmed";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Sent(int server, in Envelope envelope) => Vouch(server, world.Now.Nanos);
+
+    /// <inheritdoc/>
+    public void Received(int server, in Envelope envelope)
+    {
+        if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Heartbeat }
+            && world.At(server) is { Options: { ReadLease: true } options } follower)
+        {
+            Vouch(server, follower.Clock.WhenShows(follower.TimeAt(world.Now.Nanos) + options.ElectionTimeout));
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (observation.Now.ConfigurationIndex != observation.Before.ConfigurationIndex)
+        {
+            _unclearAt = Math.Max(_unclearAt, world.Now.Nanos);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Replied(in ReplyObservation observation)
+    {
+        long askedAt = observation.AskedAt.Nanos;
+        SimServer asked = world.At(observation.Server);
+        if (observation is not { Request: QueryRequest { Stale: false }, Reply: QueryReply } || askedAt <= _unclearAt
+            || world.Leader is not int leader || world.Status(leader).ConfigurationIndex != asked.Status.ConfigurationIndex
+            || asked.Status.Commit < asked.Status.ConfigurationIndex
+            || (asked.Options.ReadLease && asked.Options.ClockDriftPpmMax < world.Options.DriftPpmMax))
+        {
+            return;
+        }
+
+        Configuration configuration = asked.Status.Configuration;
+        int vouchers = 0;
+        foreach (SimServer server in world.Servers)
+        {
+            bool hasVouched = server == asked || _until[server.Number] >= askedAt;
+            vouchers += hasVouched && configuration.IsVoter(server.Status.Self) ? 1 : 0;
+        }
+
+        HasJudged = true;
+        if (vouchers < Rulebook.Majority(configuration))
+        {
+            throw new ViolationException(Name, $"server {asked.Number} answered a query, but only {vouchers} of "
+                + $"{configuration.VoterCount} voters have sent anything or were bound by a lease since it began");
+        }
+    }
+
+    private void Vouch(int server, long until)
+    {
+        if (world.IsCopy(server))
+        {
+            _unclearAt = Math.Max(_unclearAt, until);
+        }
+        else
+        {
+            _until[server] = Math.Max(_until[server], until);
+        }
+    }
+}

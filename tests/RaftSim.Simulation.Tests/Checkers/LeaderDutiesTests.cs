@@ -1,0 +1,74 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Tests.Checkers;
+
+/// <summary>Tests the checkers of what a leader must not put off or leave out.</summary>
+public sealed class LeaderDutiesTests
+{
+    // Goal: a leader that outlasts the timeout without a majority, or with a hanging disk, is detected. The checker is given a
+    // shorter timeout than the servers have.
+    [Theory]
+    [InlineData(true, "no majority has answered it")]
+    [InlineData(false, "its disk has not moved")]
+    public void A_leader_that_resigns_too_late_is_detected(bool isCutOff, string why)
+    {
+        SimWorld? world = null;
+        LeadersResign impatient = new(_ => new MonoTime(world!.Now.Nanos), _ => Duration.Milliseconds(300));
+        world = new(seed: 3, servers: 3, new SimOptions { Checkers = [impatient] });
+        world.RunFor(Duration.Seconds(5));
+        int leader = world.Leader!.Value;
+        if (isCutOff)
+        {
+            world.Isolate(leader);
+        }
+        else
+        {
+            world.StallDisk(leader, Duration.Seconds(10));
+            world.Propose(leader, "never written here"u8.ToArray());
+        }
+
+        Violation found = Assert.Throws<SimulationFailedException>(() => world.RunFor(Duration.Seconds(1))).Result!.Violation!;
+        Assert.Equal("leaders-resign", found.Checker);
+        Assert.Contains(why, found.Explanation, StringComparison.Ordinal);
+    }
+
+    // Goal: a query must not be answered before a second of three voters has sent something.
+    [Fact]
+    public void A_read_that_no_majority_has_vouched_for_is_detected()
+    {
+        SimWorld world = Led();
+        int leader = world.Leader!.Value;
+        ReadsConfirmed checker = new(world);
+        SimRequest query = world.Request(leader, new QueryRequest(new byte[8], Stale: false));
+        Assert.True(world.RunUntil(() => query.IsOver, Duration.Seconds(1)));
+        ReplyObservation reply = new(leader, query.Request, query.Reply!) { AskedAt = query.AskedAt };
+
+        Assert.Equal("reads-confirmed", Assert.Throws<ViolationException>(() => checker.Replied(reply)).Checker);
+        checker.Sent((leader + 1) % 3, default);
+        checker.Replied(reply);
+    }
+
+    // Goal: a calm cluster passes, and one in which entries are always late fails.
+    [Fact]
+    public void Answers_that_are_always_late_are_detected()
+    {
+        SimWorld world = Led();
+        Promptness checker = new(world);
+        checker.Finish();
+        Assert.True(checker.HasJudged);
+
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: Raft.RaftMessageKind.Append }
+                ? Verdict.Delay(Duration.Milliseconds(90))
+                : Verdict.Keep;
+        Assert.Equal("promptness", Assert.Throws<SimulationFailedException>(checker.Finish).Result!.Violation!.Checker);
+    }
+
+    private static SimWorld Led()
+    {
+        SimWorld world = new(seed: 3, servers: 3);
+        world.RunFor(Duration.Seconds(5));
+        return world;
+    }
+}
