@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests that default worlds send every kind of request, and that a checker judges its replies.</summary>
 public sealed class EveryRequestTests
 {
-    private const ulong SeedsMax = 100;
+    private const ulong SeedsMax = 300;
 
     // Goal: every type of request has a row, and every judge of a row watches default worlds.
     [Fact]

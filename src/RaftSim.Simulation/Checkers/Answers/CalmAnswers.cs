@@ -130,13 +130,21 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             world.Fail(Name, $"no other server leads when server {leader} has stopped: {Liveness.Describe(world)}");
         }
 
-        world.Restart(leader);
+        Start(leader);
     }
 
+    // The server is taken out of the world, because a restart that a fault has planned may still be due.
     private void ShutDown(int server)
     {
         world.Shutdown(server);
         world.RunUntil(() => !world.IsUp(server), _bound);
+        world.At(server).Presence = Presence.Gone;
+    }
+
+    private void Start(int server)
+    {
+        world.At(server).Presence = Presence.Here;
+        world.Restart(server);
     }
 
     // Another server must notice that one is down, and that it is back.
@@ -144,7 +152,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
     {
         ShutDown(server);
         RequireMembers(asked);
-        world.Restart(server);
+        Start(server);
         RequireMembers(asked);
     }
 
@@ -169,7 +177,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             static reply => reply is DoneReply,
             $"force the stopped server {dead} to leave",
             tries: 3);
-        world.Restart(dead);
+        Start(dead);
         if (removal is not null)
         {
             Require(removal);

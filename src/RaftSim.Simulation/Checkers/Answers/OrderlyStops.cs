@@ -8,7 +8,10 @@ namespace RaftSim.Simulation.Checkers;
 /// that is in contact with another voter begins a transfer. Until the time is up, it waits for the next leader, and a server
 /// waits for the replies that it can still get for its callers. Source: docs/RAFT.md.
 /// </summary>
-internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices) : IJudge
+/// <param name="world">The world.</param>
+/// <param name="voices">What each server has heard.</param>
+/// <param name="isTaken">Returns whether a request has reached its server, and no longer waits for a batch.</param>
+internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices, Func<ulong, bool> isTaken) : IJudge
 {
     private readonly PerServer<Stop?> _stops = new(_ => null);
 
@@ -73,7 +76,7 @@ internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices) : I
         }
 
         bool canAnswer = leads ? Rulebook.Voters(status.Configuration) == 1 : !status.Leader.IsNone;
-        return ends && canAnswer && server.Open.Find(static open => open.Request is not WaitRequest) is { } left
+        return ends && canAnswer && server.Open.Find(open => open.Request is not WaitRequest && isTaken(open.Id)) is { } left
             ? $"stops before it has answered request {left.Id}, although there is time left"
             : null;
     }

@@ -99,6 +99,10 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
     private static bool Names(ServerRequest request, ServerId asked, in ConfiguredServer server) =>
         request is RemoveServerRequest remove ? Rulebook.IsNamed(server, remove.Id, remove.Address) : server.Id == asked;
 
+    // A server that starts in the step in which it is asked to leave had no id before.
+    private static bool MayName(TakenRequest taken, in ConfiguredServer server) =>
+        Names(taken.Request, taken.Before.Self.IsNone ? server.Id : taken.Before.Self, server);
+
     private static ConfiguredServer? Find(ServerRequest request, ServerId asked, Configuration configuration) =>
         configuration.Servers.ToArray().Where(server => Names(request, asked, server)).Cast<ConfiguredServer?>().FirstOrDefault();
 
@@ -160,7 +164,7 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
         foreach ((LogPosition entry, ConfiguredServer server, Duration at) in _removals)
         {
             if (entry.Index <= history.Last && history.EntryAt(entry.Index).Term == entry.Term
-                && !_asked.Exists(one => one.At <= at && Names(one.Taken.Request, one.Taken.Before.Self, server)))
+                && !_asked.Exists(one => one.At <= at && MayName(one.Taken, server)))
             {
                 throw new ViolationException(
                     Name, $"{server.Id} was removed at index {entry.Index}, but every request for that was refused");

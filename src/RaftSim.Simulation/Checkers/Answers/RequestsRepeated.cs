@@ -12,7 +12,7 @@ internal sealed class RequestsRepeated(SimWorld world) : IChecker
     // A second, the time between two checks, and as much again for a slow clock.
     private static readonly Duration _gapMax = Duration.Milliseconds(2_500);
 
-    private readonly Lookup<ServerRequest, Duration> _sentAt = new(ReferenceEqualityComparer.Instance);
+    private readonly PerServer<Lookup<ServerRequest, Duration>> _sentAt = new(_ => new(ReferenceEqualityComparer.Instance));
     private readonly PerServer<Duration> _followsSince = new(_ => default);
 
     /// <inheritdoc/>
@@ -38,7 +38,7 @@ internal sealed class RequestsRepeated(SimWorld world) : IChecker
             && request is GetRaftConfigurationRequest or GetAutopilotConfigRequest or GetAutopilotHealthRequest
                 or GetAutopilotExplanationRequest or KeepSessionRequest or CloseSessionRequest)
         {
-            _sentAt[request] = world.Now;
+            _sentAt[server][request] = world.Now;
         }
     }
 
@@ -46,7 +46,7 @@ internal sealed class RequestsRepeated(SimWorld world) : IChecker
     public void Replied(in ReplyObservation observation)
     {
         // A program that cuts links itself does not record that as a disturbance.
-        if (!_sentAt.TryTake(observation.Request, out Duration sent) || !world.IsExplored
+        if (!_sentAt[observation.Server].TryTake(observation.Request, out Duration sent) || !world.IsExplored
             || observation.Reply is not ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown } error
             || error.Forwarded || _followsSince[observation.Server] >= sent || world.IsCopy(observation.Server))
         {

@@ -21,7 +21,9 @@ internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        if (raised.Kind is ServerEventKind.Autopilot or ServerEventKind.HealthChanged)
+        // What a server finds about its own checksums does not come from autopilot.
+        if (raised.Kind is ServerEventKind.Autopilot or ServerEventKind.HealthChanged
+            && raised.Code.Action != EventAction.CompareState)
         {
             _events[server].Add((raised.Term, raised.Subject));
         }

@@ -34,7 +34,7 @@ internal sealed class TrueAnswers : IChecker
     {
         _world = world;
         Calm = new CalmAnswers(world);
-        _stops = new OrderlyStops(world, _voices);
+        _stops = new OrderlyStops(world, _voices, _asked.Contains);
         _waits = new WaitAnswers(history);
         Judges =
         [
