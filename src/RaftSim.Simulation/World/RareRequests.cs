@@ -26,7 +26,7 @@ internal sealed class RareRequests(SimWorld world)
         }
 
         bool isById = draw.PerMille(RareKey.IsById, 500);
-        (string? id, string? address) = isById ? ("nobody", null) : ((string?)null, Nowhere);
+        (string? id, string? address) = isById ? ("unknown", null) : ((string?)null, Nowhere);
         ServerRequest request = draw.Below(RareKey.Kind, 16) switch
         {
             < 4 => new GetAgentRequest(),

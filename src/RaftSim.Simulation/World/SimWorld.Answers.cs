@@ -12,7 +12,7 @@ public sealed partial class SimWorld
     /// <summary>Whether the state machines are <see cref="TallyMachine"/>.</summary>
     internal bool IsTally => _linearizability.IsTally;
 
-    /// <summary>Whether the seed has drawn the world, and no story is told about it. Only then rare requests are made.</summary>
+    /// <summary>Whether the seed has drawn the world, and not for a what-if question. Only then it gets rare requests.</summary>
     internal bool IsExplored => _isSwarm && Stage?.Teller is null;
 
     /// <summary>For tests: replaces the reply that a server gives to a caller.</summary>

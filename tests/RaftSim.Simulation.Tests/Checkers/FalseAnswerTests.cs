@@ -86,7 +86,7 @@ public sealed class FalseAnswerTests
     public void A_false_refusal_of_a_removal_is_detected()
     {
         ErrorReply refusal = new(ServerErrorKind.Refused, "");
-        Caught("removal-answers", new RemoveServerRequest("nobody", null), refusal);
+        Caught("removal-answers", new RemoveServerRequest("unknown", null), refusal);
         Caught("removal-answers", new RemoveServerRequest(FollowerId, null) { OnlyFailed = true },
             new ErrorReply(ServerErrorKind.NotFound, ""));
         Caught("removal-answers", new RemoveServerRequest(FollowerId, null), refusal);

@@ -81,7 +81,7 @@ internal sealed class JoinAnswers : IJudge
 
         public List<PeerIdentity> Accepted { get; } = [];
 
-        /// <summary>Whether anything was heard that may stand in the way. A server that has not started hears nothing.</summary>
+        /// <summary>Whether anything was heard that may prevent the join. A server that has not started hears nothing.</summary>
         public bool HasObjection { get; private set; } = !taken.Server.IsObserved || taken.Committed == LogIndex.Zero;
 
         public void Hear(in Envelope envelope, Announcement heard)
