@@ -57,7 +57,8 @@ internal sealed class CoreSource
     {
         SyntaxTree clean = edit.Node.SyntaxTree;
         SyntaxTree changed = Rewrite(clean, [(edit, 0)]);
-        SyntaxNode member = changed.GetRoot().FindToken(edit.Node.SpanStart).Parent!.FirstAncestorOrSelf<MemberDeclarationSyntax>()!;
+        SyntaxNode member =
+            changed.GetRoot().FindToken(edit.Node.SpanStart).Parent!.FirstAncestorOrSelf<MemberDeclarationSyntax>()!;
         return !_clean.ReplaceSyntaxTree(clean, changed).GetSemanticModel(changed).GetDiagnostics(member.Span).Any(IsError);
     }
 

@@ -23,7 +23,8 @@ internal static class MutationDraw
     public static List<Bug> Of(CoreSource source, int seed, int count)
     {
         SyntaxNode[] nodes =
-            [.. NodesOf(source).Where(node => node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax))];
+            [.. NodesOf(source)
+                .Where(node => node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax))];
         List<Bug> drawn = [];
         for (int kind = 0; kind < _kinds.Length; kind++)
         {
@@ -58,7 +59,8 @@ internal static class MutationDraw
     private static bool IsInScope(SyntaxNode node) => node switch
     {
         ExpressionStatementSyntax { Expression: InvocationExpressionSyntax call } =>
-            TextOf(call.Expression) is not "Invariant.Require" && !TextOf(call.Expression).Contains("ThrowIf", StringComparison.Ordinal),
+            TextOf(call.Expression) is not "Invariant.Require"
+                && !TextOf(call.Expression).Contains("ThrowIf", StringComparison.Ordinal),
         IfStatementSyntax { Statement: BlockSyntax { Statements: [ThrowStatementSyntax thrown] } } =>
             !TextOf(thrown).StartsWith("throw new Argument", StringComparison.Ordinal),
         MethodDeclarationSyntax method => method.Identifier.Text is not "ToString"

@@ -33,7 +33,7 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         Array.ForEach(live, suspect => suspect.Reached++);
 
         // Other neighbours for each seed, so that no mutation always hides another.
-        new Random(unchecked((int)seed)).Shuffle(live);
+        live = [.. live.OrderBy(suspect => Prng.Hash(seed, (ulong)suspect.Number))];
         IEnumerable<Suspect[]> groups = live.Where(suspect => suspect.Reached <= SeedsAlone).Chunk(1)
             .Concat(live.Where(suspect => suspect.Reached > SeedsAlone).Chunk(together));
         foreach (Suspect[] group in groups)

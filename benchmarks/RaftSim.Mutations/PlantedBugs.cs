@@ -18,7 +18,8 @@ internal static class PlantedBugs
     {
         string patch = Path.Combine(source.Root, "tests/Mutants", name + ".patch");
         string[] lines = File.ReadAllLines(patch);
-        SyntaxTree[] touched = [.. lines.Where(line => line.StartsWith("+++ b/", StringComparison.Ordinal)).Distinct().Select(line =>
+        SyntaxTree[] touched =
+            [.. lines.Where(line => line.StartsWith("+++ b/", StringComparison.Ordinal)).Distinct().Select(line =>
             source.Files.FirstOrDefault(file => string.Equals(file.FilePath, line[6..].Split('\t')[0], StringComparison.Ordinal))
             ?? throw new InvalidOperationException($"{name} changes {line[6..]}: only files of Core can have switches"))];
         DirectoryInfo copy = Directory.CreateTempSubdirectory("raftsim-patch-");
@@ -46,16 +47,19 @@ internal static class PlantedBugs
     {
         foreach (SyntaxNode member in PartsOf(patched))
         {
-            SyntaxNode? before = PartsOf(clean).FirstOrDefault(other => string.Equals(KeyOf(other), KeyOf(member), StringComparison.Ordinal));
+            SyntaxNode? before =
+                PartsOf(clean).FirstOrDefault(other => string.Equals(KeyOf(other), KeyOf(member), StringComparison.Ordinal));
             IEnumerable<Edit> edits = before switch
             {
                 null when clean is TypeDeclarationSyntax =>
                     [new(clean, (type, _) => ((TypeDeclarationSyntax)type).AddMembers((MemberDeclarationSyntax)member))],
                 not null when AreEquivalent(before, member) => [],
                 not null when BodyOf(before) is not null && BodyOf(member) is { } wrong =>
-                    [new(before, (current, isOn) => WithBody(current, Block(IfStatement(isOn, wrong, ElseClause(BodyOf(current)!)))))],
+                    [new(before, (current, isOn) =>
+                        WithBody(current, Block(IfStatement(isOn, wrong, ElseClause(BodyOf(current)!)))))],
                 not null when PartsOf(before).Any() => EditsOf(name, before, member),
-                _ => throw new InvalidOperationException($"{name} changes '{KeyOf(member)}': only bodies of members can have switches"),
+                _ => throw new InvalidOperationException(
+                    $"{name} changes '{KeyOf(member)}': only bodies of members can have switches"),
             };
             foreach (Edit edit in edits)
             {
@@ -64,7 +68,8 @@ internal static class PlantedBugs
         }
     }
 
-    private static IEnumerable<SyntaxNode> PartsOf(SyntaxNode node) => node is BasePropertyDeclarationSyntax { AccessorList: { } list }
+    private static IEnumerable<SyntaxNode> PartsOf(SyntaxNode node) =>
+        node is BasePropertyDeclarationSyntax { AccessorList: { } list }
         ? list.Accessors
         : node.ChildNodes().OfType<MemberDeclarationSyntax>();
 
@@ -87,7 +92,8 @@ internal static class PlantedBugs
         return member.ChildNodes().LastOrDefault() switch
         {
             BlockSyntax block => block,
-            ArrowExpressionClauseSyntax arrow => Block(isVoid ? ExpressionStatement(arrow.Expression) : ReturnStatement(arrow.Expression)),
+            ArrowExpressionClauseSyntax arrow =>
+                Block(isVoid ? ExpressionStatement(arrow.Expression) : ReturnStatement(arrow.Expression)),
             AccessorListSyntax { Accessors: [{ Keyword.Text: "get" } getter] } => BodyOf(getter),
             _ => null,
         };

@@ -14,16 +14,19 @@ internal static class PlantedRace
     public static void Run(IReadOnlyList<Simulator> simulators, IReadOnlyList<string> names, ulong first, int seeds)
     {
         _ = RatesOf(simulators, first + RateSeeds, WarmUpSeeds);
-        Console.WriteLine(Row("virtual seconds a second", RatesOf(simulators, first, RateSeeds).Select(rate => Invariant($"{rate:F0}"))));
+        Console.WriteLine(
+            Row("virtual seconds a second", RatesOf(simulators, first, RateSeeds).Select(rate => Invariant($"{rate:F0}"))));
         List<Search[]> rows = [];
         for (int bug = 0; bug < names.Count; bug++)
         {
             rows.Add([.. simulators.Select(simulator => Find(simulator, bug, first, seeds))]);
-            Console.WriteLine(Row(names[bug], rows[^1].Select(each => Invariant($"{each.Seconds,6:F1} s {each.Seeds,5} {each.Checker}"))));
+            Console.WriteLine(
+                Row(names[bug], rows[^1].Select(each => Invariant($"{each.Seconds,6:F1} s {each.Seeds,5} {each.Checker}"))));
         }
 
         Search[][] columns = [.. simulators.Select((_, column) => rows.Select(row => row[column]).ToArray())];
-        Console.WriteLine(Row("missed", columns.Select(column => Invariant($"{column.Count(each => each.Checker is Search.Missed)}"))));
+        Console.WriteLine(
+            Row("missed", columns.Select(column => Invariant($"{column.Count(each => each.Checker is Search.Missed)}"))));
         Console.WriteLine(Row("all", columns.Select(column =>
             Invariant($"{column.Sum(each => each.Seconds),6:F1} s {column.Sum(each => each.Seeds),5}"))));
         if (columns is [Search[] own, Search[] other])
@@ -36,8 +39,10 @@ internal static class PlantedRace
 
     private static double[] RatesOf(IReadOnlyList<Simulator> simulators, ulong first, int seeds)
     {
-        Outcome[][] rows = [.. Enumerable.Range(0, seeds).Select(i => simulators.Select(each => each.Clean(first + (ulong)i)).ToArray())];
-        return [.. simulators.Select((_, column) => rows.Sum(row => row[column].VirtualSeconds) / rows.Sum(row => row[column].Seconds))];
+        Outcome[][] rows =
+            [.. Enumerable.Range(0, seeds).Select(i => simulators.Select(each => each.Clean(first + (ulong)i)).ToArray())];
+        return [.. simulators.Select((_, column) =>
+            rows.Sum(row => row[column].VirtualSeconds) / rows.Sum(row => row[column].Seconds))];
     }
 
     private static Search Find(Simulator simulator, int bug, ulong first, int seeds)
@@ -57,7 +62,8 @@ internal static class PlantedRace
         return new Search(Search.Missed, seeds, seconds);
     }
 
-    private static string Row(string name, IEnumerable<string> cells) => $"{name,-42}{string.Concat(cells.Select(cell => $"{cell,-40}"))}".TrimEnd();
+    private static string Row(string name, IEnumerable<string> cells) =>
+        $"{name,-42}{string.Concat(cells.Select(cell => $"{cell,-40}"))}".TrimEnd();
 
     private sealed record Search(string Checker, int Seeds, double Seconds)
     {

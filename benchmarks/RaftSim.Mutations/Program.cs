@@ -105,7 +105,8 @@ internal static class Program
         string[] all = [.. names];
         return starts is null or [] ? all : [.. starts.SelectMany(Matching).Distinct(StringComparer.Ordinal)];
 
-        string[] Matching(string start) => Array.FindAll(all, name => name.StartsWith(start, StringComparison.Ordinal)) is [_, ..] some
+        string[] Matching(string start) =>
+            Array.FindAll(all, name => name.StartsWith(start, StringComparison.Ordinal)) is [_, ..] some
             ? some
             : throw new InvalidOperationException($"--only {start}: the name of no bug starts like that");
     }

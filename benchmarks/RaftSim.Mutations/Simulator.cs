@@ -38,7 +38,8 @@ internal sealed class Simulator : IDisposable
         Outcome outcome = _clean[seed] = _clean.GetValueOrDefault(seed) ?? Run(seed);
         return outcome.Checker is null
             ? outcome
-            : throw new InvalidOperationException(FormattableString.Invariant($"seed {seed} fails without a bug: {outcome.Checker}"));
+            : throw new InvalidOperationException(
+                FormattableString.Invariant($"seed {seed} fails without a bug: {outcome.Checker}"));
     }
 
     public Outcome Run(ulong seed, params int[] bugs)
@@ -70,7 +71,8 @@ internal sealed class Simulator : IDisposable
 
     private Process Start()
     {
-        Process worker = Process.Start(new ProcessStartInfo("dotnet", [Path.Combine(_folder.FullName, "RaftSim.Mutations.dll"), "worker"])
+        Process worker =
+            Process.Start(new ProcessStartInfo("dotnet", [Path.Combine(_folder.FullName, "RaftSim.Mutations.dll"), "worker"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -14,7 +14,8 @@ internal static class Tool
         process.WaitForExit();
         if (process.ExitCode != 0)
         {
-            throw new InvalidOperationException($"{program} {string.Join(' ', arguments)} failed in {folder}\n{output}".TrimEnd());
+            throw new InvalidOperationException(
+                $"{program} {string.Join(' ', arguments)} failed in {folder}\n{output}".TrimEnd());
         }
     }
 }

@@ -12,12 +12,15 @@ internal static class Unreached
     {
         // A switch that changes nothing still records that it was reached.
         BlockSyntax[] blocks = [.. MutationDraw.NodesOf(source).OfType<BlockSyntax>()];
-        using Simulator simulator = Simulator.Build(source, [.. blocks.Select(block => new Bug("", "", [new Edit(block, Probe)]))]);
+        using Simulator simulator =
+            Simulator.Build(source, [.. blocks.Select(block => new Bug("", "", [new Edit(block, Probe)]))]);
         HashSet<SyntaxNode> reached =
-            [.. Enumerable.Range(1, seeds).SelectMany(seed => simulator.Clean((ulong)seed).Reached).Select(number => blocks[number])];
+            [.. Enumerable.Range(1, seeds).SelectMany(seed => simulator.Clean((ulong)seed).Reached)
+                .Select(number => blocks[number])];
         IEnumerable<BlockSyntax> outermost = blocks.Where(block =>
             !reached.Contains(block) && block.Ancestors().OfType<BlockSyntax>().All(reached.Contains));
-        foreach (IGrouping<string, BlockSyntax> file in outermost.GroupBy(block => block.SyntaxTree.FilePath, StringComparer.Ordinal))
+        foreach (
+            IGrouping<string, BlockSyntax> file in outermost.GroupBy(block => block.SyntaxTree.FilePath, StringComparer.Ordinal))
         {
             Console.WriteLine($"{file.Key}: {string.Join(' ', file.Select(LinesOf))}");
         }

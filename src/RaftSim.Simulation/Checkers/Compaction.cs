@@ -42,7 +42,8 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
     public void Raised(int server, in ServerEvent raised)
     {
         _hasOtherCause |= raised.Code is { Action: EventAction.ReadSnapshot, Phase: EventPhase.Failed };
-        _takesNone |= raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed, Reason: not ReasonCode.DiskFull };
+        _takesNone |= raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed,
+            Reason: not ReasonCode.DiskFull };
         if (raised.Code.Phase == EventPhase.Done && raised.Kind == ServerEventKind.Snapshot)
         {
             _folders[server].HasTaken = raised.Code.Action == EventAction.TakeSnapshot;
@@ -124,7 +125,8 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
             return $"has taken no snapshot for {entries} entries";
         }
 
-        FileId[] snapshots = [.. server.Disk.Files.Where(static file => file.Name.StartsWith("snapshot", StringComparison.Ordinal))];
+        FileId[] snapshots =
+            [.. server.Disk.Files.Where(static file => file.Name.StartsWith("snapshot", StringComparison.Ordinal))];
         FileId[] segments = [.. server.Disk.Files.Where(static file => file.Name.EndsWith(".seg", StringComparison.Ordinal))];
         bool isCovered = segments.Length > 1
             && LogFormat.ReadSegmentHeader(server.Disk.ReadAll(segments[1]), out SegmentHeader second) is null
@@ -142,7 +144,9 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
         /// <summary>The end of the last one that it has taken since its start.</summary>
         public LogIndex TakenAt { get; set; }
 
-        /// <summary>Where the log started before it last moved. A segment that was still in use then goes at the next move.</summary>
+        /// <summary>
+        /// Where the log started before it last moved. A segment that was still in use then goes at the next move.
+        /// </summary>
         public LogIndex StartBefore { get; set; }
     }
 }

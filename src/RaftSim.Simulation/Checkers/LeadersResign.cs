@@ -93,7 +93,8 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
         int heard = 0;
         foreach (ConfiguredServer member in leader.Configuration.Servers)
         {
-            MonoTime at = member.Id == leader.Self ? now : leader.HeardAt.TryFind(member.Disk, out MonoTime last) ? last : leader.Since;
+            MonoTime at = member.Id == leader.Self ? now : leader.HeardAt.TryFind(member.Disk, out MonoTime last)
+                ? last : leader.Since;
             heard += member.Suffrage == Suffrage.Voter && now - at <= timeout ? 1 : 0;
         }
 

@@ -50,6 +50,7 @@ internal sealed class Promptness(SimWorld world) : IFinalCheck
             }
         }
 
-        world.Fail(Name, $"in a calm cluster, {Tries} times in a row a {what} through server {server.Number} took {bound} or more");
+        world.Fail(
+            Name, $"in a calm cluster, {Tries} times in a row a {what} through server {server.Number} took {bound} or more");
     }
 }

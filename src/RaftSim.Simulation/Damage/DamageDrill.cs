@@ -62,7 +62,8 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
             }
 
             return reading.Damage is { } found ? $"the server starts, but the tool finds that {found}"
-                : !Keeps(has, had) || (kept.Count > 0 && !kept.SequenceEqual(snapshot)) ? "the server starts without all that it had"
+                : !Keeps(has, had)
+                    || (kept.Count > 0 && !kept.SequenceEqual(snapshot)) ? "the server starts without all that it had"
                 : !Keeps(reading.State, had) ? "the tool shows another log than the server has"
                 : null;
         }
@@ -73,7 +74,8 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
     }
 
     // A log may lose its beginning, because the snapshot covers that.
-    private static bool Keeps(RecoveredState has, RecoveredState had) => (has.Cluster, has.HardState) == (had.Cluster, had.HardState)
+    private static bool Keeps(RecoveredState has, RecoveredState had) =>
+        (has.Cluster, has.HardState) == (had.Cluster, had.HardState)
         && has.LogStart.Index + (ulong)has.Entries.Count == had.LogStart.Index + (ulong)had.Entries.Count
         && has.Entries.Reverse().Zip(had.Entries.Reverse()).All(static pair =>
             (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
@@ -87,7 +89,8 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
         FileId name = Pick(names, random);
         byte[] bytes = files[name];
         bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
-        int span = Math.Min(random.Below(2) == 0 ? HeadBytes : isLast ? LogFormat.SegmentHeaderBytes : bytes.Length, bytes.Length);
+        int span =
+            Math.Min(random.Below(2) == 0 ? HeadBytes : isLast ? LogFormat.SegmentHeaderBytes : bytes.Length, bytes.Length);
         int at = (int)random.Below((ulong)span);
         switch (random.Below(5))
         {

@@ -186,7 +186,8 @@ public sealed partial class SimWorld
             SnapshotBytes = 1L << (10 + draw.Below(SwarmKey.SnapshotBytes, 8)),
             SnapshotChunkBytes = 64 << draw.Below(SwarmKey.SnapshotChunkBytes, 5),
             TrailingEntries = draw.PerMille(SwarmKey.KeepsNoTrail, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
-            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200) ? 64L << draw.Below(SwarmKey.TrailingBytes, 6) : options.TrailingBytes,
+            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200)
+                ? 64L << draw.Below(SwarmKey.TrailingBytes, 6) : options.TrailingBytes,
         };
 
     // Draws the size of appends, from one entry to many, and of segments, from a few entries to some hundreds.
