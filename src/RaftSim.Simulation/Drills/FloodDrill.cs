@@ -17,14 +17,22 @@ internal sealed class FloodDrill(SimWorld world, bool isByBytes) : Drill(world)
     {
         // Each of these commands fills one part.
         ReadOnlyMemory<byte> command = isByBytes ? TallyServices.LargeEventCommand : TallyServices.ManyEventsCommand;
-        LogIndex[] indexes = [.. Enumerable.Range(0, isByBytes ? 16 : 64).Select(_ => Write(leader, command).Index)];
+        LogIndex[] indexes = [.. Enumerable.Range(0, isByBytes ? 16 : 64).Select(_ => Publish())];
         WatchReply kept = Watch(indexes[0].Previous);
         Require(kept.IsLost || kept.Through == indexes[0],
             $"server {leader} gives a reader the events up to index {kept.Through} at once, but {indexes[0]} fills a part");
 
-        Write(leader, command);
+        Publish();
         Require(Watch(indexes[0].Previous).IsLost, $"server {leader} keeps too much: the events of index {indexes[0]}");
         Watch(indexes[0]);
+
+        // If leadership has moved, the server has the reply before it has applied the command.
+        LogIndex Publish()
+        {
+            LogIndex index = Write(leader, command).Index;
+            Repeat(leader, () => new WaitForIndexRequest(index), reply => reply is WatchReply done && done.Through >= index);
+            return index;
+        }
 
         WatchReply Watch(LogIndex after) =>
             (WatchReply)Repeat(leader, () => new WatchRequest(after), static reply => reply is WatchReply);

@@ -235,9 +235,24 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         _open.Add(Schedule(span, ending), ending);
     }
 
-    /// <summary>Schedules the restart of a server, by default in 1 s. It takes place in peace, too.</summary>
-    public void RestartLater(int server, Duration? span = null, int? cause = null) =>
-        Schedule(span ?? Duration.Seconds(1), new Ending(() => world.Restart(server), IsRestart: true, cause));
+    /// <summary>
+    /// Schedules the restart of a server, by default in 1 s. In peace it ends only the outage for which it was planned, because
+    /// the last checks of a run stop servers and rely on their staying down.
+    /// </summary>
+    public void RestartLater(int server, Duration? span = null, int? cause = null)
+    {
+        SimServer down = world.At(server);
+        int? outage = down.IsUp ? null : down.Incarnation;
+        Schedule(span ?? Duration.Seconds(1), new Ending(Restart, IsRestart: true, cause));
+
+        void Restart()
+        {
+            if (!_isStopped || down.Incarnation == outage)
+            {
+                world.Restart(server);
+            }
+        }
+    }
 
     private void EndAll()
     {

@@ -2,6 +2,8 @@ using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Drills;
+using RaftSim.Simulation.Faults;
+using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
@@ -50,6 +52,30 @@ public sealed class DrillTests
         SimWorld broken = Start(name, TallyFeatures.Checksum, Duration.Seconds(name is "checksums" ? 100 : 2));
         Assert.Throws<SimulationFailedException>(broken.Checkers.OfType<Drill>().Single().Run);
         Assert.Equal(name, broken.Result.Violation?.Checker);
+    }
+
+    // Goal: a server that has become a follower may apply a command after it has passed on the reply.
+    [Fact]
+    public void A_flood_allows_for_a_new_leader()
+    {
+        SimWorld world = Start("watches", TallyFeatures.Events, Duration.Seconds(2));
+        int follower = world.Next(world.AwaitLeader());
+        world.Request(follower, new TransferLeadershipRequest(world.Status(follower).Self.Value, null));
+        Drill drill = world.Checkers.OfType<Drill>().Single();
+        drill.Run();
+        Assert.Equal((true, follower), (drill.HasJudged, world.Leader));
+    }
+
+    // Goal: a server that is stopped after the faults stays down, even if a fault had planned its restart.
+    [Fact]
+    public void No_restart_is_left_over_from_the_faults()
+    {
+        SimWorld world = new SimWorld(seed: 1).WithFaults(FaultPlan.Of(FaultKind.LongOutage));
+        Assert.Null(world.Run(Duration.Seconds(8)).Violation);
+        int[] servers = [.. Enumerable.Range(0, world.ServerCount)];
+        Array.ForEach(servers, world.Kill);
+        world.RunFor(Duration.Seconds(60));
+        Assert.DoesNotContain(servers, world.IsUp);
     }
 
     // Goal: a state machine notices a wake before its alarm, and a command that comes in place of the wake.

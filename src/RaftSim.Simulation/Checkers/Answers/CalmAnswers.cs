@@ -130,21 +130,13 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             world.Fail(Name, $"no other server leads when server {leader} has stopped: {Liveness.Describe(world)}");
         }
 
-        Start(leader);
+        world.Restart(leader);
     }
 
-    // The server is taken out of the world, because a restart that a fault has planned may still be due.
     private void ShutDown(int server)
     {
         world.Shutdown(server);
         world.RunUntil(() => !world.IsUp(server), _bound);
-        world.At(server).Presence = Presence.Gone;
-    }
-
-    private void Start(int server)
-    {
-        world.At(server).Presence = Presence.Here;
-        world.Restart(server);
     }
 
     // Another server must notice that one is down, and that it is back.
@@ -152,7 +144,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
     {
         ShutDown(server);
         RequireMembers(asked);
-        Start(server);
+        world.Restart(server);
         RequireMembers(asked);
     }
 
@@ -165,11 +157,13 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         Readmit(server, member);
     }
 
-    // Of three voters, a live one can be removed only after the dead one. An answer of the dead one may still be on its way.
+    // Of three voters, a live one can be removed only after the dead one. Its last answers must arrive before the requests,
+    // or the leader rightly takes it for alive.
     private void ForceOut(int leader, int[] voters, bool isAnotherRemoved)
     {
         (int dead, int live) = (voters[0], voters[1]);
         ShutDown(dead);
+        world.RunFor(world.At(leader).Options.ElectionTimeout / 4);
         SimRequest? removal = isAnotherRemoved ? world.Request(leader, Removal(live)) : null;
         Repeat(
             isAnotherRemoved ? leader : live,
@@ -177,7 +171,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             static reply => reply is DoneReply,
             $"force the stopped server {dead} to leave",
             tries: 3);
-        Start(dead);
+        world.Restart(dead);
         if (removal is not null)
         {
             Require(removal);
