@@ -28,9 +28,10 @@ internal sealed class LogMemory(Func<int, long> boundOf, Func<int, Raft.RaftNode
             _largest = Math.Max(_largest, CostOf(log.EntryAt(index)));
         }
 
-        // Counting takes time, so it is left out while the whole log would fit twice.
+        // Counting takes time, so it is left out while the whole log would fit twice, and in steps that add nothing.
         long bound = boundOf(observation.Server);
-        if ((long)log.LastIndex.Value * _largest <= bound / 2)
+        if ((long)log.LastIndex.Value * _largest <= bound / 2
+            || (observation.ChangedFrom > log.LastIndex && observation.Now.HandedOut == observation.Before.HandedOut))
         {
             return;
         }

@@ -12,7 +12,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed record ClusterShape
 {
-    private const int ShapedPerMille = 700;
+    private const int ShapedPerMille = 600;
     private const int FoundersMin = 3;
     private const int FoundersMax = 5;
 
@@ -92,7 +92,7 @@ internal sealed record ClusterShape
     /// <param name="isCalm">Whether the shape must be plain.</param>
     public static ClusterShape Of(ulong seed, int? servers, int? zones, FaultPlan plan, bool isCalm)
     {
-        ClusterShape plain = new(servers ?? SimWorld.UsualSizeOf(seed));
+        ClusterShape plain = new(servers ?? SimWorld.UsualSizeOf(seed, plan));
         Draw draw = Draw.Of(seed, Concern.Shape);
         bool isAsked = zones > 0 || IsNamed(plan);
         if (isCalm || zones == 0 || !(isAsked || draw.PerMille(ShapeKey.IsShaped, ShapedPerMille)))

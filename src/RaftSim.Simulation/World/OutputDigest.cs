@@ -9,7 +9,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Reduces what a server sends and reports to numbers for the trace hash. Every field counts, except human-readable texts. The
-/// digest is taken of the wire format wherever one exists, so a new field counts without a change here.
+/// digest is mostly taken of the wire format, so a new field counts without a change here. A test finds any that does not.
 /// </summary>
 internal sealed class OutputDigest
 {
@@ -38,6 +38,11 @@ internal sealed class OutputDigest
     /// <summary>Returns the digest of a message and its envelope.</summary>
     public ulong Of(in Envelope envelope)
     {
+        if (envelope.Message.Kind == ServerMessageKind.Raft)
+        {
+            return OfRaft(envelope, envelope.Message.Raft);
+        }
+
         _encoded.ResetWrittenCount();
         try
         {
@@ -50,6 +55,29 @@ internal sealed class OutputDigest
         }
 
         return Of(_encoded.WrittenSpan);
+    }
+
+    // Most messages are Raft's, and encoding them would take a twentieth of a run's time.
+    private static ulong OfRaft(in Envelope envelope, in RaftMessage message)
+    {
+        uint crc = Crc32C.Compute(MemoryMarshal.AsBytes<ulong>(
+        [
+            envelope.Cluster.High, envelope.Cluster.Low, envelope.FromDisk.High, envelope.FromDisk.Low, envelope.ToDisk.High,
+            envelope.ToDisk.Low, (ulong)envelope.Lane, (ulong)message.Kind, message.Term.Value, message.Index.Value,
+            message.LogTerm.Value, message.Commit.Value, message.Hint.Value, message.AddedAt.Value, message.Round,
+            (message.Reject ? 1UL : 0UL) | (message.IsTransfer ? 2UL : 0UL),
+        ]));
+        crc = With(envelope.From.Value, With(envelope.To.Value, With(message.From.Value, With(message.To.Value, crc))));
+        crc = With(envelope.FromAddress.Value, With(envelope.ToAddress.Value, crc));
+        foreach (ref readonly LogEntry entry in message.Entries.Span)
+        {
+            crc = Crc32C.Compute(MemoryMarshal.AsBytes<ulong>([entry.Index.Value, entry.Term.Value, (ulong)entry.Kind]), crc);
+            crc = Crc32C.Compute(entry.Payload.Span, crc);
+        }
+
+        return crc;
+
+        static uint With(string? text, uint before) => Crc32C.Compute(MemoryMarshal.AsBytes(text.AsSpan()), before);
     }
 
     private static ulong Of(AgentReply agent)

@@ -147,7 +147,8 @@ public sealed partial class SimWorld
             FaultInjector.IsReckless(Seed, _plan)
                 ? "disk loss even while other servers seem dead"
                 : "disk loss only within safe limits",
-            string.Create(culture, $"a request every {_work.Gap.Rounded()} (per 1000 requests: {_work.ReadsPerMille} reads, "
+            string.Create(culture, $"a request every {_work.Gap.Rounded()}{(_work.HasWaves ? " in waves" : "")} "
+                + $"(per 1000 requests: {_work.ReadsPerMille} reads, "
                 + $"{_work.SessionsPerMille} in sessions), session clients: {_work.SessionClients}"));
     }
 

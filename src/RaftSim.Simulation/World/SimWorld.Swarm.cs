@@ -55,10 +55,13 @@ public sealed partial class SimWorld
     }
 
     /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>
-    internal static int UsualSizeOf(ulong seed)
+    internal static int UsualSizeOf(ulong seed, FaultPlan plan)
     {
+        // Many kinds of faults cannot strike one or two servers, so kinds that are named get three at least.
         Draw draw = Draw.Of(seed, Concern.Swarm).At(SwarmPart);
-        return draw.PerMille(SwarmKey.IsTiny, 200) ? 1 + draw.Below(SwarmKey.Servers, 2) : 3 + draw.Below(SwarmKey.Servers, 3);
+        return plan.IsSwarm && draw.PerMille(SwarmKey.IsTiny, 150)
+            ? 1 + draw.Below(SwarmKey.Servers, 2)
+            : 3 + draw.Below(SwarmKey.Servers, 3);
     }
 
     internal static SimWorld MakeSwarm(
@@ -81,7 +84,7 @@ public sealed partial class SimWorld
                 DelayMin = LinkOptions.Calm.DelayMin * distance,
                 DelayMean = LinkOptions.Calm.DelayMean * distance,
             },
-            EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 500) && Has(SwarmTraits.Messages),
+            EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 300) && Has(SwarmTraits.Messages),
             DriftPpmMax = driftPpmMax,
             WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
             Newcomers = shape.Newcomers,
@@ -97,6 +100,7 @@ public sealed partial class SimWorld
                 : 0,
             SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
             HasCrowds = Has(SwarmTraits.Pace),
+            HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
         };
         options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
         options = Has(SwarmTraits.Jitter) ? options : Even(options);
@@ -107,7 +111,8 @@ public sealed partial class SimWorld
         SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, hasOwnMachine) : adjusted;
         bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.Suit(options, adjusted, plan);
         SimOptions served = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
-        SimWorld world = new(seed, shape.Servers, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : served)
+        int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
+        SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : served)
         {
             _isSwarm = true,
             _isAdjusted = !ReferenceEquals(adjusted, options),
@@ -123,7 +128,7 @@ public sealed partial class SimWorld
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
         {
-            options = draw.PerMille(SwarmKey.HasShortTimeouts, 500) && Has(SwarmTraits.Timeouts) ? Quicken(options) : options;
+            options = draw.PerMille(SwarmKey.HasShortTimeouts, 500) && Has(SwarmTraits.Timeouts) ? Quicken(options, draw) : options;
             options = Has(SwarmTraits.Snapshots) ? WithSnapshots(options, draw) : options;
             options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
             return options with
@@ -187,7 +192,8 @@ public sealed partial class SimWorld
             SnapshotChunkBytes = 64 << draw.Below(SwarmKey.SnapshotChunkBytes, 5),
             TrailingEntries = draw.PerMille(SwarmKey.KeepsNoTrail, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
             TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200)
-                ? 64L << draw.Below(SwarmKey.TrailingBytes, 6) : options.TrailingBytes,
+                ? 64L << draw.Below(SwarmKey.TrailingBytes, 6)
+                : options.TrailingBytes,
         };
 
     // Draws the size of appends, from one entry to many, and of segments, from a few entries to some hundreds.
@@ -220,10 +226,10 @@ public sealed partial class SimWorld
     }
 
     // Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.
-    private static ServerOptions Quicken(ServerOptions options) => options with
+    private static ServerOptions Quicken(ServerOptions options, Draw draw) => options with
     {
         ElectionTimeout = Duration.Milliseconds(400),
-        HeartbeatInterval = Duration.Milliseconds(40),
+        HeartbeatInterval = Duration.Milliseconds(draw.PerMille(SwarmKey.HasFewHeartbeats, 800) ? 100 : 40),
         AnnounceInterval = Duration.Milliseconds(500),
         FailureTimeout = Duration.Seconds(2),
         AutopilotStateInterval = Duration.Milliseconds(500),

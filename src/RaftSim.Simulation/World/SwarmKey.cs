@@ -46,4 +46,6 @@ internal static class SwarmKey
     public const ushort HasLargeSegments = 91;
     public const ushort LimitsTrail = 92;
     public const ushort TrailingBytes = 93;
+    public const ushort HasWaves = 94;
+    public const ushort HasFewHeartbeats = 95;
 }

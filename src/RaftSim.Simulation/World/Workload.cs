@@ -36,6 +36,9 @@ public sealed record Workload
     /// <summary>Whether callers sometimes come in crowds, and their requests gather in batches and shared reads.</summary>
     internal bool HasCrowds { get; init; }
 
+    /// <summary>Whether requests come as fast as <see cref="Gap"/> says only in waves, with few requests between them.</summary>
+    internal bool HasWaves { get; init; }
+
     /// <summary>Time between two requests, on average; 0 for no requests. Default 50 ms.</summary>
     public Duration Gap { get; init; } = Duration.Milliseconds(50);
 
@@ -90,6 +93,7 @@ public sealed record Workload
             SessionsPerMille = SessionsPerMille == usual.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
             SessionClients = SessionClients == usual.SessionClients ? other.SessionClients : SessionClients,
             HasCrowds = other.HasCrowds,
+            HasWaves = Gap == usual.Gap && other.HasWaves,
         };
     }
 }
@@ -99,6 +103,10 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 {
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _easyGap = Duration.Milliseconds(160);
+
+    // A steady load costs most of a run's time, and shows little that a wave does not.
+    private const ulong WavePeriod = 65;
+    private const ulong WaveRequests = 40;
 
     // The part of a request's draw that belongs to the client with a session, or to the caller of a shared read.
     private const int ClientPart = 0;
@@ -117,8 +125,12 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private readonly RareRequests _rare = new(world);
     private ISimCaller? _caller;
     private ulong _count;
-    private Duration _gap = workload.Gap;
+    private bool _isEased;
     private bool _isStopped;
+
+    private Duration Gap => (_isEased || (workload.HasWaves && _count % WavePeriod >= WaveRequests)) && workload.Gap < _easyGap
+        ? _easyGap
+        : workload.Gap;
 
     public void Begin()
     {
@@ -130,7 +142,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     }
 
     /// <summary>Callers ask for little from now on.</summary>
-    public void Ease() => _gap = _gap < _easyGap ? _easyGap : _gap;
+    public void Ease() => _isEased = true;
 
     public void Stop()
     {
@@ -176,7 +188,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
                 _readers[draw.Below(WorkloadKey.Reader, _readers.Length)].Act(draw.At(ReaderPart), server);
             }
 
-            _rare.Act(draw.At(RarePart), server, _gap);
+            _rare.Act(draw.At(RarePart), server, Gap);
             world.Follows(null);
         }
 
@@ -205,7 +217,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private void Schedule()
     {
         _count++;
-        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _crowds.GapBefore(_count, _gap));
+        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _crowds.GapBefore(_count, Gap));
         world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
     }
 
