@@ -305,8 +305,9 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         Duration gap = draw.Around(StrikeKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
         if (number == 1 && IsOverdue(kind))
         {
-            // The kind was requested by name, so it should strike in the first half of the run.
-            Duration soon = draw.Between(StrikeKey.FirstGap, Duration.Zero, duration / 2);
+            // The kind was requested by name, so it should strike in the first half of the run. An old release may be gone
+            // after the first tenth.
+            Duration soon = draw.Between(StrikeKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
             gap = gap < soon ? gap : soon;
         }
 

@@ -23,9 +23,13 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         // A state machine in memory cannot continue from a state on disk.
         bool movesToDisk = world.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
         bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500) && !movesToDisk;
+
+        // Faults that were requested by name must strike, and these cannot while a member has the oldest release.
+        bool mustFinish = world.Options.OldRelease is { Level: 0 }
+            && Array.Exists([FaultKind.Tokens, FaultKind.Save, FaultKind.Restore], injector.IsOverdue);
         foreach (int server in Enumerable.Range(0, world.ServerCount))
         {
-            if (server == world.Options.OldRelease?.Straggler)
+            if (server == world.Options.OldRelease?.Straggler && !mustFinish)
             {
                 continue;
             }

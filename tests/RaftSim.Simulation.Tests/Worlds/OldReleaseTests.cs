@@ -31,6 +31,23 @@ public sealed class OldReleaseTests
         string Refusal(ServerRequest request) => Assert.IsType<ErrorReply>(Answer(world, request)).Text;
     }
 
+    // Goal: if tokens are requested by name, no server keeps a release that would refuse them until the faults end.
+    [Fact]
+    public void The_oldest_release_makes_way_for_a_named_fault()
+    {
+        SimWorld world = Enumerable.Range(1, 100)
+            .Select(static seed => SimWorld.Swarm((ulong)seed, servers: 3, FaultPlan.Of(FaultKind.OldRelease, FaultKind.Tokens)))
+            .First(static one => one.Options.OldRelease is { Level: 0, Straggler: not null });
+        bool isUpgradedInTime = false;
+        world.Falsify = (_, reply) =>
+        {
+            isUpgradedInTime |= world.Now < Duration.Seconds(20) && world.At(2).Code.IsNewInstalled;
+            return reply;
+        };
+        Assert.Null(world.Run(Duration.Seconds(30)).Violation);
+        Assert.True(isUpgradedInTime);
+    }
+
     // Goal: features that never begin to work are reported.
     [Fact]
     public void A_feature_that_stays_refused_is_reported()
