@@ -109,9 +109,12 @@ internal sealed class AutopilotSafety(
             ? IsYoung(leader, now, config) || now - healthy >= config.ServerStabilizationTime
             : state?.Find(promoted) is { Stats: var stats } && IsYoung(leader, now, config)
                 && stats.LastContact >= Duration.Zero && stats.LastContact <= config.LastContactThreshold);
-        return isAllowed ? null
-            : since is { } time ? $"which was healthy for only {(now - time).Rounded()}"
-            : "which was not healthy";
+        if (isAllowed)
+        {
+            return null;
+        }
+
+        return since is { } time ? $"which was healthy for only {(now - time).Rounded()}" : "which was not healthy";
     }
 
     private bool IsYoung(int leader, MonoTime now, AutopilotConfig config) =>

@@ -131,9 +131,12 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
         bool isCovered = segments.Length > 1
             && LogFormat.ReadSegmentHeader(server.Disk.ReadAll(segments[1]), out SegmentHeader second) is null
             && second.Before.Last.Index < _folders[server.Number].StartBefore;
-        return snapshots.Length > 1 ? $"keeps {snapshots[0]} beside {snapshots[1]}"
-            : isCovered ? $"keeps {segments[0]}, although its log starts after {status.LogStart.Index}"
-            : null;
+        if (snapshots.Length > 1)
+        {
+            return $"keeps {snapshots[0]} beside {snapshots[1]}";
+        }
+
+        return isCovered ? $"keeps {segments[0]}, although its log starts after {status.LogStart.Index}" : null;
     }
 
     private sealed class Folder

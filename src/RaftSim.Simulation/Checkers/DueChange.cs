@@ -16,11 +16,22 @@ internal sealed record DueChange(string Checker, string Why)
     {
         // A healthy server may keep its vote until those that could replace it are stable.
         bool isWaiting = Array.Exists(view.Eligible, static one => one is { Votes: false, IsHealthy: true, IsStable: false });
-        return MissingVote(view) is { } missing ? new("votes-given", missing)
-            : (isWaiting ? null : OlderVote(view)) is { } older ? new("upgrade-ends", older)
-            : (UnhealthyVote(view) ?? (isWaiting ? null : ExtraVote(view))) is { } extra ? new("one-voter-per-zone", extra)
-            : DeadServer(view) is { } dead ? new("dead-removed", dead)
-            : null;
+        if (MissingVote(view) is { } missing)
+        {
+            return new("votes-given", missing);
+        }
+
+        if ((isWaiting ? null : OlderVote(view)) is { } older)
+        {
+            return new("upgrade-ends", older);
+        }
+
+        if ((UnhealthyVote(view) ?? (isWaiting ? null : ExtraVote(view))) is { } extra)
+        {
+            return new("one-voter-per-zone", extra);
+        }
+
+        return DeadServer(view) is { } dead ? new("dead-removed", dead) : null;
     }
 
     /// <summary>Returns why a server is due a vote; <see langword="null"/> if none is.</summary>
@@ -52,7 +63,8 @@ internal sealed record DueChange(string Checker, string Why)
         {
             int kept = view.Zones.Length == 0 ? Rulebook.VotersNeeded(view.Census.Least) : 0;
             bool areMissing = view.LiveVoters < kept || (isOlder && view.OlderVoters > 0 && view.ReadyNewer < kept);
-            return isItsTurn ? "has no vote" : areMissing ? "voters are missing" : null;
+            string? shortage = areMissing ? "voters are missing" : null;
+            return isItsTurn ? "has no vote" : shortage;
         }
 
         // In an upgrade, each zone needs a newer voter besides its older one.

@@ -42,6 +42,7 @@ internal sealed record Elector(ServerId Id, string Version, string Zone, bool Is
 /// </summary>
 internal sealed class Electorate
 {
+    /// <summary>Groups the members by version and zone.</summary>
     /// <param name="members">The members.</param>
     /// <param name="leader">The leader.</param>
     /// <param name="config">The settings.</param>

@@ -332,7 +332,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         }
 
         gist = state.RedundancyZones.Aggregate(gist, static (sum, zone) => Mix(sum, zone.FailureTolerance, 0, 0));
-        gist = Mix(gist, state.OptimisticFailureTolerance, (long)(state.Upgrade?.Status ?? 0), 0);
+        gist = Mix(gist, state.OptimisticFailureTolerance, (long?)state.Upgrade?.Status ?? 0, 0);
         return Mix(gist, state.Upgrade?.TargetVersion);
     }
 

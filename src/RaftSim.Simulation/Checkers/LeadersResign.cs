@@ -93,14 +93,16 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
         int heard = 0;
         foreach (ConfiguredServer member in leader.Configuration.Servers)
         {
-            MonoTime at = member.Id == leader.Self ? now : leader.HeardAt.TryFind(member.Disk, out MonoTime last)
-                ? last : leader.Since;
-            heard += member.Suffrage == Suffrage.Voter && now - at <= timeout ? 1 : 0;
+            MonoTime at = leader.HeardAt.TryFind(member.Disk, out MonoTime last) ? last : leader.Since;
+            heard += member.Suffrage == Suffrage.Voter && (member.Id == leader.Self || now - at <= timeout) ? 1 : 0;
         }
 
-        return heard < Rulebook.Majority(leader.Configuration) ? $"no majority has answered it for {timeout}"
-            : now - leader.BehindSince > timeout ? $"its disk has not moved for {timeout}, and another voter is ahead"
-            : null;
+        if (heard < Rulebook.Majority(leader.Configuration))
+        {
+            return $"no majority has answered it for {timeout}";
+        }
+
+        return now - leader.BehindSince > timeout ? $"its disk has not moved for {timeout}, and another voter is ahead" : null;
     }
 
     private sealed record Leader(ServerId Self, Term Term, Configuration Configuration, MonoTime Since)

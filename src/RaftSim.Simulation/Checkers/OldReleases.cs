@@ -70,7 +70,7 @@ internal sealed class OldReleases(SimWorld world, int level) : IChecker
             && OldRelease.LevelOf(request) == OldRelease.NewestLevel && OldWith(envelope.ToDisk) is int old)
         {
             throw new ViolationException(
-                Name, $"server {server} sends a {request.GetType().Name} to server {old}, whose release does not understand it");
+                Name, $"server {server} sends a {request.GetType().Name} to server {old}, which is too old to understand it");
         }
     }
 

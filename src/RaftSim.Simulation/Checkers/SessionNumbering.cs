@@ -49,7 +49,7 @@ internal sealed class SessionNumbering(int window)
     {
         if (keep.Session != session || keep.OldestOpen != Oldest)
         {
-            throw SessionAttempts.Violation($"named {session}, whose oldest open number is {Oldest}, sends {keep}");
+            throw SessionAttempts.Violation($"named {session}, with the oldest open number {Oldest}, sends {keep}");
         }
     }
 

@@ -50,10 +50,23 @@ internal sealed class StepsInOrder(AutopilotModel model) : IChecker
             return "that server is not fit to lead";
         }
 
-        return view.Leader is not { IsReplica: false } leader ? null
-            : !view.IsOlder(leader) || view.IsOlder(successor) || !successor.IsKnown ? "that server runs no newer version"
-            : !view.MayTakeOver ? "the newer servers are too few to take over"
-            : Array.Exists(view.Older, one => one.Votes && one != leader && MayGo(one)) ? "other older servers still vote"
+        if (view.Leader is not { IsReplica: false } leader)
+        {
+            return null;
+        }
+
+        if (!view.IsOlder(leader) || view.IsOlder(successor) || !successor.IsKnown)
+        {
+            return "that server runs no newer version";
+        }
+
+        if (!view.MayTakeOver)
+        {
+            return "the newer servers are too few to take over";
+        }
+
+        return Array.Exists(view.Older, one => one.Votes && one != leader && MayGo(one))
+            ? "other older servers still vote"
             : null;
 
         bool MayGo(Elector voter) => view.IsAboveMinQuorum || (voter.IsHealthy && view.Config.EnableRedundancyZones);

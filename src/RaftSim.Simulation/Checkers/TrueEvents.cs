@@ -38,17 +38,25 @@ internal sealed class TrueEvents(Func<int, ServerNode> nodeOf) : IChecker
             return;
         }
 
-        ref readonly RaftStatus now = ref observation.Now;
-        string? untold = told.Configuration is null ? "its start"
-            : told.Cluster != nodeOf(observation.Server).Cluster ? "the cluster that it has joined"
-            : told.Standing != (now.Role, now.Term, now.Leader) ? $"that it is {now.Role} in term {now.Term}"
-            : !told.Knows(now) ? $"the configuration of index {now.ConfigurationIndex}"
-            : FindUntoldMember(told, observation.Before, now);
+        string? untold = FindUntold(told, observation);
         told.Added = default;
         if (untold is not null)
         {
             throw new ViolationException(Name, $"server {observation.Server} does not report {untold}");
         }
+    }
+
+    private string? FindUntold(Told told, in ServerObservation observation)
+    {
+        ref readonly RaftStatus now = ref observation.Now;
+        return told switch
+        {
+            { Configuration: null } => "its start",
+            _ when told.Cluster != nodeOf(observation.Server).Cluster => "the cluster that it has joined",
+            _ when told.Standing != (now.Role, now.Term, now.Leader) => $"that it is {now.Role} in term {now.Term}",
+            _ when !told.Knows(now) => $"the configuration of index {now.ConfigurationIndex}",
+            _ => FindUntoldMember(told, observation.Before, now),
+        };
     }
 
     private static string? FindUntoldMember(Told told, in RaftStatus before, in RaftStatus now)

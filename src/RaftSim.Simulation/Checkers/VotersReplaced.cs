@@ -22,7 +22,7 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
             HasJudged = true;
             step.Require(Name, (view, subject) => (subject.IsKnown, step.Act) switch
             {
-                (false, _) => "whose version it does not know",
+                (false, _) => "although it does not know the version of that server",
                 (_, AutopilotAct.Promotion) => WhyNotPromoted(view, subject),
                 _ => WhyNotDemoted(view, subject) ?? WhyTooFewAreLeft(view, subject),
             });
@@ -77,10 +77,17 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
 
         int successors = view.Newer.Count(static one => one.IsHealthyVoter);
         bool areTooFew = view.Zones.Length == 0 && successors < Rulebook.VotersNeeded(view.Census.Least);
-        return !view.IsOlder(demoted) ? "although no other server takes its place"
-            : areTooFew ? $"although {successors} healthy newer servers vote, and {view.Census.Least} voted before the upgrade"
-            : !view.MayTakeOver || !view.HaveNewerMajority ? "although the newer voters cannot take over"
-            : null;
+        if (!view.IsOlder(demoted))
+        {
+            return "although no other server takes its place";
+        }
+
+        if (areTooFew)
+        {
+            return $"although {successors} healthy newer servers vote, and {view.Census.Least} voted before the upgrade";
+        }
+
+        return !view.MayTakeOver || !view.HaveNewerMajority ? "although the newer voters cannot take over" : null;
     }
 
     // An unhealthy voter may go before its successor is promoted.
@@ -88,8 +95,13 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
     {
         int left = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsCandidate));
         bool isProtected = !demoted.IsHealthy || !(demoted.IsReplica || view.Config.EnableRedundancyZones);
-        return !view.CanSpare(demoted) ? "and left no healthy majority"
-            : isProtected && (ulong)left < view.Config.MinQuorum ? $"and left fewer voters than MinQuorum {view.Config.MinQuorum}"
+        if (!view.CanSpare(demoted))
+        {
+            return "and left no healthy majority";
+        }
+
+        return isProtected && (ulong)left < view.Config.MinQuorum
+            ? $"and left fewer voters than MinQuorum {view.Config.MinQuorum}"
             : null;
     }
 }

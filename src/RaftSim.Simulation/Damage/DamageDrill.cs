@@ -56,16 +56,27 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
             LogReading reading = damaged.Inspect();
             if (damaged.Open(out refusal) is not var (has, kept))
             {
-                return refusal.Length == 0 ? "the server neither starts nor says why"
-                    : reading.Damage is null && reading.Id == whole.Inspect().Id ? $"the tool finds no damage, but {refusal}"
+                if (refusal.Length == 0)
+                {
+                    return "the server neither starts nor says why";
+                }
+
+                return reading.Damage is null && reading.Id == whole.Inspect().Id
+                    ? $"the tool finds no damage, but {refusal}"
                     : null;
             }
 
-            return reading.Damage is { } found ? $"the server starts, but the tool finds that {found}"
-                : !Keeps(has, had)
-                    || (kept.Count > 0 && !kept.SequenceEqual(snapshot)) ? "the server starts without all that it had"
-                : !Keeps(reading.State, had) ? "the tool shows another log than the server has"
-                : null;
+            if (reading.Damage is { } found)
+            {
+                return $"the server starts, but the tool finds that {found}";
+            }
+
+            if (!Keeps(has, had) || (kept.Count > 0 && !kept.SequenceEqual(snapshot)))
+            {
+                return "the server starts without all that it had";
+            }
+
+            return Keeps(reading.State, had) ? null : "the tool shows another log than the server has";
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
@@ -89,8 +100,8 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
         FileId name = Pick(names, random);
         byte[] bytes = files[name];
         bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
-        int span =
-            Math.Min(random.Below(2) == 0 ? HeadBytes : isLast ? LogFormat.SegmentHeaderBytes : bytes.Length, bytes.Length);
+        int exposed = isLast ? LogFormat.SegmentHeaderBytes : bytes.Length;
+        int span = Math.Min(random.Below(2) == 0 ? HeadBytes : exposed, bytes.Length);
         int at = (int)random.Below((ulong)span);
         switch (random.Below(5))
         {

@@ -23,7 +23,7 @@ internal static class Errands
         // The first looks come soon, so that the next request can overtake the news of this one.
         void Look(Duration next)
         {
-            if (asked is null || asked.IsOver || strike.World.Now >= end)
+            if (asked is not { IsOver: false } || strike.World.Now >= end)
             {
                 then(asked?.Reply);
             }

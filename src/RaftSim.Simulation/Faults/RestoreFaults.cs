@@ -110,7 +110,7 @@ internal static class RestoreFaults
             _steps.Add(new(new(RestoreVerb.Verify, name, (ulong)parts)));
             if (_slip == Slip.WritesAfterCheck)
             {
-                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)parts++), state[..1]));
+                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)parts++), state.AsMemory(0, 1)));
             }
 
             // One in three states counts as coming from another cluster, with a longer log.

@@ -1,6 +1,5 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Drills;
-using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation;
 

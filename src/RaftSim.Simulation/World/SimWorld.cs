@@ -85,11 +85,12 @@ public sealed partial class SimWorld
             () => Now, () => Array.TrueForAll(_servers, one => one.Options.ClockDriftPpmMax >= Options.DriftPpmMax));
 
         // The world itself reads what these three record.
-        _checkers = Options.IsChecked
-            ? [.. AllCheckers(shown), .. CheckersOfRecordsAndSaves(), .. Options.CheckersOf(this)]
-           
-            : Options.HasSeveralClusters ? [.. CheckersOfEachServer(), .. Options.CheckersOf(this)]
-            : [_history, _elections, _times];
+        _checkers = Options switch
+        {
+            { IsChecked: true } => [.. AllCheckers(shown), .. CheckersOfRecordsAndSaves(), .. Options.CheckersOf(this)],
+            { HasSeveralClusters: true } => [.. CheckersOfEachServer(), .. Options.CheckersOf(this)],
+            _ => [_history, _elections, _times],
+        };
         _listeners = new Listeners(_checkers);
         _listenersOfCopies = new Listeners([.. _checkers.Where(SeesCopies)]);
         int founders = servers - Options.Newcomers;

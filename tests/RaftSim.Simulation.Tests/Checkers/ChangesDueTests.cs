@@ -197,7 +197,7 @@ public sealed class ChangesDueTests
     {
         Set(Zones);
         Have(0, new Part(Votes: true, Zone: "a"));
-        Have(1, new Part(Version: "2.0", Zone: "a"));
+        Have(1, new Part(Zone: "a", Version: "2.0"));
         Have(2, new Part(Version: "3.0", IsReplica: true));
         Configure(Members([0], 1, 2));
         Show(Enough);

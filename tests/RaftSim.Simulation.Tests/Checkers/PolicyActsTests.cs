@@ -416,9 +416,12 @@ public sealed class PolicyActsTests
                     Id = new($"id{server}"),
                     Version = _versions.GetValueOrDefault(server, "1.0"),
                     NodeStatus = NodeStatus.Alive,
-                    Meta = server == _replica ? TagsOf(ServerTraits.NonVoterTag, "1")
-                        : _tagsZones ? TagsOf(ServerTraits.ZoneTag, _zones.GetValueOrDefault(server, "none"))
-                        : SortedTags.Empty,
+                    Meta = server switch
+                    {
+                        _ when server == _replica => TagsOf(ServerTraits.NonVoterTag, "1"),
+                        _ when _tagsZones => TagsOf(ServerTraits.ZoneTag, _zones.GetValueOrDefault(server, "none")),
+                        _ => SortedTags.Empty,
+                    },
                 },
                 Health = new(server != unhealthy, new(0)),
             }),

@@ -135,7 +135,7 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
             }
         }
 
-        return admitted is null ? Array.Empty<SessionCall>() : admitted;
+        return admitted ?? (IReadOnlyList<SessionCall>)[];
     }
 
     private void Admit(SessionCall call)

@@ -81,8 +81,12 @@ internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> 
             ? null
             : $"it does not show the servers and votes of its configuration of index {now.ConfigurationIndex}";
 
-        RaftState StateOf(ConfiguredServer server) =>
-            server.Id == now.Self ? RaftState.Leader : server.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
+        RaftState StateOf(ConfiguredServer server) => server.Suffrage switch
+        {
+            _ when server.Id == now.Self => RaftState.Leader,
+            Suffrage.Voter => RaftState.Voter,
+            _ => RaftState.NonVoter,
+        };
     }
 
     private string? WhyFalse(TakenRequest taken, AgentReply agent, RaftStatus now)
