@@ -132,7 +132,8 @@ internal sealed class RepliesOwed(
         if (follower.Outdated is { } outdated && follower.SteppedAt >= outdated.At + bound && couldAnswer(server))
         {
             throw new ViolationException(
-                Name, $"server {server} has not notified {outdated.From} of term {follower.Term}, although that server still leads");
+                Name,
+                $"server {server} has not notified {outdated.From} of term {follower.Term}, although that server still leads");
         }
 
         if (follower.IsCallerForgotten && isCallerForgotten(server))

@@ -20,7 +20,7 @@ internal sealed class Visits(MeetingPlace place)
     private readonly int _follower = place.AnyOf([1, 2]);
 
     /// <summary>All visits, each with a description for messages.</summary>
-    public static (string Name, Action<Visits> Run)[] All { get; } =
+    public static (string Name, Action<Visits> Run)[] All =>
     [
         ("a server joins", static visits => visits.Join()),
         ("a server of another region asks to join", static visits => visits.JoinFromElsewhere()),

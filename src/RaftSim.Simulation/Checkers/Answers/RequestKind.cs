@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -7,13 +8,13 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="Request">The type of the requests.</param>
 /// <param name="Result">The type of a reply that is not an error.</param>
 /// <param name="Judges">The names of the checkers.</param>
-internal sealed record RequestKind(string Name, Type Request, Type Result, params string[] Judges)
+internal sealed record RequestKind(string Name, Type Request, Type Result, ImmutableArray<string> Judges)
 {
     /// <summary>Which requests of the type belong to this row. Default: all that no earlier row has taken.</summary>
     public Func<ServerRequest, bool> When { get; init; } = static _ => true;
 
     /// <summary>The refusals whose causes the judges know. <see cref="TrueAnswers"/> judges all other errors.</summary>
-    public ServerErrorKind[] Refusals { get; init; } = [];
+    public ImmutableArray<ServerErrorKind> Refusals { get; init; } = [];
 
     /// <summary>Whether the server that is asked answers without a leader.</summary>
     public bool IsLocal { get; init; }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftSim.Server;
 using static RaftSim.Server.ServerErrorKind;
 
@@ -18,7 +19,7 @@ internal static class RequestKinds
     private const string Transfers = "transfer-answers";
     private const string Records = "record-history";
 
-    public static IReadOnlyList<RequestKind> All { get; } =
+    public static ImmutableArray<RequestKind> All { get; } =
     [
         Write<ProposeRequest, CommandReply>("command", Log, "durability").Only<ProposeRequest>(one => one.Session is null),
         Write<ProposeRequest, CommandReply>("command in a session", Log, Sessions).Or(SessionGone),
@@ -66,7 +67,7 @@ internal static class RequestKinds
     public static RequestKind? Of(ServerRequest request)
     {
         Type type = request.GetType();
-        for (int i = 0; i < All.Count; i++)
+        for (int i = 0; i < All.Length; i++)
         {
             if (All[i].Request == type && All[i].When(request))
             {
@@ -78,7 +79,7 @@ internal static class RequestKinds
     }
 
     private static RequestKind Read<TRequest, TResult>(string name, params string[] judges) =>
-        new(name, typeof(TRequest), typeof(TResult), judges);
+        new(name, typeof(TRequest), typeof(TResult), [.. judges]);
 
     private static RequestKind Local<TRequest, TResult>(string name, params string[] judges) =>
         Read<TRequest, TResult>(name, judges) with { IsLocal = true };
@@ -92,7 +93,8 @@ internal static class RequestKinds
     private static RequestKind Transfer(string name) =>
         Write<TransferLeadershipRequest, TransferLeadershipReply>(name, Operators, Transfers).Or(Refused, NotFound);
 
-    private static RequestKind Or(this RequestKind kind, params ServerErrorKind[] refusals) => kind with { Refusals = refusals };
+    private static RequestKind Or(this RequestKind kind, params ServerErrorKind[] refusals) =>
+        kind with { Refusals = [.. refusals] };
 
     private static RequestKind Only<TRequest>(this RequestKind kind, Func<TRequest, bool> when)
         where TRequest : ServerRequest => kind with { When = request => when((TRequest)request) };
