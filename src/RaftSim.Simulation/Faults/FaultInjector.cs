@@ -61,9 +61,11 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     public bool IsOverdue(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
 
     /// <summary>Returns the access control of a server; null if the server is down.</summary>
-    public TokenGate? GateOf(int server) => _gates[server] = _gates[server] is { IsOpen: true } open
-        ? open
-        : world.IsUp(server) ? new TokenGate(world, server) : null;
+    public TokenGate? GateOf(int server) => _gates[server] = _gates[server] switch
+    {
+        { IsOpen: true } open => open,
+        _ => world.IsUp(server) ? new TokenGate(world, server) : null,
+    };
 
     /// <summary>Returns whether the remaining servers can go on.</summary>
     public bool IsRecoverable() => _budget.IsRecoverable();

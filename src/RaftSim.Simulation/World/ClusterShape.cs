@@ -23,8 +23,9 @@ internal sealed record ClusterShape
         [FaultKind.Wipe, FaultKind.LyingSync, FaultKind.MisdirectedWrite, FaultKind.BitRot];
 
     // Each pair is in the wrong order, or equal, by some careless comparison.
-    private static readonly (string, string)[] _tags = [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
-    private static readonly (string, string)[] _builds =
+    private static (string, string)[] TagPairs => [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
+
+    private static (string, string)[] BuildPairs =>
     [
         ("0.1.0", "0.2.0"), ("0.9.0+z", "0.10.0+a"), ("0.2.0-rc.1", "0.2.0"), ("0.2.0-beta.2", "0.2.0-beta.10"),
         ("0.2.0-9", "0.2.0-1a"), ("0.2.0-alpha", "0.2.0-alpha.1"), ("0.2.0-alpha.2", "0.2.0-beta.1"),
@@ -150,14 +151,14 @@ internal sealed record ClusterShape
             tags[ServerTraits.VersionTag] = isNew ? Tags.Newer : Tags.Older;
         }
 
+        // If the tags decide, the build versions say the opposite.
+        string build = isNew == IsCustom ? Builds.Older : Builds.Newer;
         Duration check = options.AutopilotStateInterval;
         return options with
         {
             AutopilotReconcileInterval = StableChecks > 0 ? check * 2 : options.AutopilotReconcileInterval,
             Meta = new ReadOnlyDictionary<string, string>(tags),
-
-            // If the tags decide, the build versions say the opposite.
-            Version = Newcomers == 0 ? options.Version : isNew == IsCustom ? Builds.Older : Builds.Newer,
+            Version = Newcomers == 0 ? options.Version : build,
             InitialAutopilot = options.InitialAutopilot with
             {
                 EnableRedundancyZones = Zones > 0,
@@ -207,8 +208,8 @@ internal sealed record ClusterShape
             NewZones = hasNewcomers && zones > 0 ? growth : 0,
             IsReversed = draw.PerMille(ShapeKey.IsReversed, 300),
             StableChecks = draw.Below(ShapeKey.StableChecks, 8) switch { 0 => 0, 1 => 1, 2 => 2, _ => 5 },
-            Tags = _tags[draw.Below(ShapeKey.Tags, _tags.Length)],
-            Builds = _builds[draw.Below(ShapeKey.Builds, _builds.Length)],
+            Tags = TagPairs[draw.Below(ShapeKey.Tags, TagPairs.Length)],
+            Builds = BuildPairs[draw.Below(ShapeKey.Builds, BuildPairs.Length)],
             NewReplicas = newReplicas,
             HasLoner = hasLoner,
             IsCustom = draw.PerMille(ShapeKey.IsCustom, 400),

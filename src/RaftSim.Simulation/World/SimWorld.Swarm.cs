@@ -91,17 +91,7 @@ public sealed partial class SimWorld
             NewcomersJoin = shape.NewcomersJoin,
             Configure = (server, options) => shape.Dress(server, Configure(options)),
         };
-        Workload work = new()
-        {
-            Gap = Duration.Milliseconds(10L << draw.Below(SwarmKey.RequestGap, 6)),
-            ReadsPerMille = (hasLeases ? 200 : 100) << draw.Below(SwarmKey.Reads, 3),
-            SessionsPerMille = draw.PerMille(SwarmKey.HasSessions, 600) && Has(SwarmTraits.Sessions)
-                ? 100 << draw.Below(SwarmKey.Sessions, 3)
-                : 0,
-            SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
-            HasCrowds = Has(SwarmTraits.Pace),
-            HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
-        };
+        Workload work = DrawWorkload(draw, plan, calm, hasLeases);
         options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
         options = Has(SwarmTraits.Jitter) ? options : Even(options);
         options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
@@ -128,7 +118,9 @@ public sealed partial class SimWorld
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
         {
-            options = draw.PerMille(SwarmKey.HasShortTimeouts, 500) && Has(SwarmTraits.Timeouts) ? Quicken(options, draw) : options;
+            options = draw.PerMille(SwarmKey.HasShortTimeouts, 500) && Has(SwarmTraits.Timeouts)
+                ? Quicken(options, draw)
+                : options;
             options = Has(SwarmTraits.Snapshots) ? WithSnapshots(options, draw) : options;
             options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
             return options with
@@ -140,6 +132,18 @@ public sealed partial class SimWorld
             };
         }
     }
+
+    private static Workload DrawWorkload(Draw draw, FaultPlan plan, SwarmTraits calm, bool hasLeases) => new()
+    {
+        Gap = Duration.Milliseconds(10L << draw.Below(SwarmKey.RequestGap, 6)),
+        ReadsPerMille = (hasLeases ? 200 : 100) << draw.Below(SwarmKey.Reads, 3),
+        SessionsPerMille = draw.PerMille(SwarmKey.HasSessions, 600) && !calm.HasFlag(SwarmTraits.Sessions)
+            ? 100 << draw.Below(SwarmKey.Sessions, 3)
+            : 0,
+        SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
+        HasCrowds = !calm.HasFlag(SwarmTraits.Pace),
+        HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
+    };
 
     // Removes all variation: everything takes its average time, to the nanosecond, because upper ends are exclusive.
     private static SimOptions Even(SimOptions options)

@@ -2,7 +2,6 @@ using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Drills;
-using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;

@@ -1,5 +1,4 @@
 using RaftSim.Autopilot;
-using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
