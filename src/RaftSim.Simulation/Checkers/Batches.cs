@@ -89,7 +89,8 @@ internal sealed class Batches(int server, int fullBatch)
         foreach ((SimRequest caller, ErrorReply reply) in replies)
         {
             Ended(caller, caller);
-            if (caller.Request.IsWrite != (reply.Kind == ServerErrorKind.OutcomeUnknown))
+            bool hasEffect = caller.Request is JoinRequest || RequestKinds.Of(caller.Request) is { IsWrite: true };
+            if (hasEffect != (reply.Kind == ServerErrorKind.OutcomeUnknown))
             {
                 throw Violation($"the stop ended request {caller.Id}, a {caller.Request.GetType().Name}, as {reply.Kind}");
             }
