@@ -26,8 +26,9 @@ public sealed class IndependentCheckerTests
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsStarted", "ServerNode.get_Raft", "ServerNode.get_State",
-        "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval",
-        "ServerOptions.get_TrailingBytes", "ServerOptions.get_TrailingEntries", "ServerOptions.get_UncommittedEntriesMax",
+        "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval",
+        "ServerOptions.get_ReadLease", "ServerOptions.get_TrailingBytes", "ServerOptions.get_TrailingEntries",
+        "ServerOptions.get_UncommittedEntriesMax",
         "SessionMap.Decode", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];

@@ -7,25 +7,26 @@ public sealed class RewordingTests
     [Fact]
     public void Rewording_every_message_changes_no_result()
     {
-        StatesReached reached = default;
-        foreach (ulong seed in (ulong[])[1, 28])
-        {
-            SimulationResult asWritten = Run(seed, reword: null);
-            SimulationResult reworded = Run(seed, static _ => "?");
-            Assert.Equal(
-                (asWritten.TraceHash, asWritten.Reached, asWritten.Violation),
-                (reworded.TraceHash, reworded.Reached, reworded.Violation));
-            reached = reached.Union(reworded.Reached);
-        }
-
         // These states are derived only from events and errors.
-        SimState[] told =
+        List<SimState> missing =
         [
             SimState.NonVoterPromoted, SimState.FailedRemoved, SimState.ActionDropped, SimState.RemovalNotShown,
             SimState.CountsAsFailed, SimState.AnswersAgain, SimState.OldIdNewDisk, SimState.DiskFull, SimState.SpaceAgain,
             SimState.SnapshotFetchedByNew, SimState.FormerSelfAnswers,
         ];
-        Assert.Equal([], told.Where(state => !reached.Contains(state)));
+        for (ulong seed = 1; seed <= 100 && missing.Count > 0; seed++)
+        {
+            SimulationResult asWritten = Run(seed, reword: null);
+            if (missing.RemoveAll(asWritten.Reached.Contains) > 0)
+            {
+                SimulationResult reworded = Run(seed, static _ => "?");
+                Assert.Equal(
+                    (asWritten.TraceHash, asWritten.Reached, asWritten.Violation),
+                    (reworded.TraceHash, reworded.Reached, reworded.Violation));
+            }
+        }
+
+        Assert.Empty(missing);
     }
 
     private static SimulationResult Run(ulong seed, Func<string, string>? reword)

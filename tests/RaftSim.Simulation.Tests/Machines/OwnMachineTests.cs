@@ -107,12 +107,16 @@ public sealed class OwnMachineTests
     [Fact]
     public void A_swarm_draws_what_the_workload_leaves_open()
     {
-        SimulationResult drawn = SimWorld.Swarm(33).Result;
-        SimulationResult own = SimWorld.Swarm(33, options => options with { Workload = Work }).Result;
-        SimulationResult slow = SimWorld.Swarm(33, options => options with { Workload = Work with { Gap = Span } }).Result;
+        // A workload of the test turns these off, so the seed must not draw them.
+        string[] builtIn = ["a state machine with", "a job on the leader", "an old release"];
+        ulong seed = Enumerable.Range(1, 200).Select(one => (ulong)one)
+            .First(one => !builtIn.Any(SimWorld.Swarm(one).Result.Traits.Contains));
+        SimulationResult drawn = SimWorld.Swarm(seed).Result;
+        SimulationResult own = SimWorld.Swarm(seed, options => options with { Workload = Work }).Result;
+        SimulationResult slow = SimWorld.Swarm(seed, options => options with { Workload = Work with { Gap = Span } }).Result;
         Assert.Equal(drawn.Traits, own.Traits);
         Assert.Contains("a request every 20s", slow.Traits, StringComparison.Ordinal);
-        Assert.Equal("the same program again, with SimWorld.Swarm(33, ...)", own.ReplayCommand);
+        Assert.Equal($"the same program again, with SimWorld.Swarm({seed}, ...)", own.ReplayCommand);
     }
 
     // Goal: a failure with custom commands is shrunk with the same options. This one needs no faults at all.

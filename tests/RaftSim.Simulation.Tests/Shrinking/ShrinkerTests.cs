@@ -198,13 +198,15 @@ public sealed class ShrinkerTests
     private static Func<SimOptions, SimOptions> With(Func<IChecker> checker) =>
         options => options with { Checkers = [checker()] };
 
-    // Fails once servers have stopped twice and a removal has been requested.
+    // Fails once servers have stopped twice and the removal of a server has been requested. The final requests of a run do both
+    // without any decision, so they do not count.
     private sealed class Grudge : IChecker
     {
         public const string Called = "grudge";
 
         private int _stopped;
         private bool _isRemoved;
+        private bool _hasEnded;
 
         public string Name => Called;
 
@@ -216,13 +218,15 @@ public sealed class ShrinkerTests
 
         public void Requested(int server, ServerRequest request)
         {
-            _isRemoved |= request is RemoveServerRequest;
+            _isRemoved |= request is RemoveServerRequest { Id: not "unknown", Address: not "nowhere:4647" };
             Judge();
         }
 
+        public void Ended(int server, in RaftSim.Raft.RaftStatus status, ReplicaLog log) => _hasEnded = true;
+
         private void Judge()
         {
-            if (_stopped >= 2 && _isRemoved)
+            if (_stopped >= 2 && _isRemoved && !_hasEnded)
             {
                 throw new ViolationException(Name, "enough");
             }
@@ -236,6 +240,7 @@ public sealed class ShrinkerTests
         private int _sent;
         private int _received;
         private bool _wasTwice = !isTwice;
+        private bool _hasEnded;
 
         public string Name => "offended";
 
@@ -243,11 +248,14 @@ public sealed class ShrinkerTests
 
         public void Received(int server, in Envelope envelope) => _wasTwice |= ++_received > _sent;
 
+        public void Ended(int server, in RaftSim.Raft.RaftStatus status, ReplicaLog log) => _hasEnded = true;
+
         public void Requested(int server, ServerRequest request)
         {
-            // The commands that keep a leader busy during a transfer do not count.
-            _commands += request is ProposeRequest propose && !propose.Payload.Span.StartsWith("load "u8) ? 1 : 0;
-            if (_commands >= commands && _wasTwice)
+            // The commands that keep a leader busy during a transfer, or measure how prompt it is, do not count.
+            _commands += request is ProposeRequest { Payload.Span: var text }
+                && !text.StartsWith("load "u8) && !text.StartsWith("prompt "u8) ? 1 : 0;
+            if (_commands >= commands && _wasTwice && !_hasEnded)
             {
                 throw new ViolationException(Name, "enough");
             }

@@ -143,15 +143,28 @@ public sealed class SwarmTests(ITestOutputHelper output)
             kind => Assert.Equal(0, result.Faults[kind]));
     }
 
-    // Goal: without faults, every request of the workload is answered and one leader is enough. The other two elections
-    // are the transfers at the very end.
+    // Goal: without faults, every request of the workload is answered and one leader is enough. The second election is
+    // the transfer after the run. The final requests of operators, which may replace that leader again, do not count.
     [Fact]
     public void Without_faults_everything_is_answered_under_one_leader()
     {
-        SimulationResult result = SimWorld.Swarm(3_000, 5, FaultPlan.None).Run(Duration.Seconds(30)).RequireSuccess();
-        Assert.Equal(3, result.Elections);
+        int? elections = null;
+        SimWorld world = SimWorld.MakeSwarm(3_000, 5, zones: 0, FaultPlan.None, SwarmTraits.None, options => options with
+        {
+            CheckersOf = made => [new Closer(() => elections ??= made.Result.Elections)],
+        });
+        SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
+        Assert.Equal(2, elections);
         Assert.Equal(result.Requests, result.Answered);
         Assert.All(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, result.Faults[kind]));
+    }
+
+    // Runs an action when the logs are compared, which is before the final requests.
+    private sealed class Closer(Action look) : IChecker
+    {
+        public string Name => "closer";
+
+        public void Ended(int server, in RaftSim.Raft.RaftStatus status, ReplicaLog log) => look();
     }
 
     // Runs an action at the first request of the workload.
