@@ -6,14 +6,14 @@ namespace RaftSim.Simulation.Drills;
 
 /// <summary>
 /// Makes the states of one or two servers differ, in a busy or an idle cluster. Within a minute, exactly the servers without a
-/// majority of the voters on their side must be reported, by the leader and by themselves. The reports must end when the states
+/// majority of the voters on their side must be reported, by the leader and by each of them. The reports must end when the states
 /// are equal again.
 /// </summary>
 internal sealed class DivergenceDrill(SimWorld world, Prng random) : Drill(world), IChecker
 {
     private static readonly Duration _bound = Duration.Seconds(60);
 
-    // The servers whose last word is that their state differs.
+    // The servers that have last reported that their state differs.
     private readonly SortedSet<int> _warning = [];
 
     /// <inheritdoc/>
