@@ -17,8 +17,8 @@ internal static class DrawReport
         {
             string fate = suspect.Found is var (seed, checker)
                 ? Invariant($"found by {checker} at seed {seed}")
-                : Invariant(
-                    $"{LabelOf(suspect)}, ran in {suspect.Reached} seeds{(suspect.HasChangedRun ? ", changes runs" : "")}");
+                : Invariant($"{LabelOf(suspect)}, ran in {suspect.Reached} seeds")
+                    + (suspect.HasChangedRun ? ", changes runs" : "");
             Console.WriteLine($"{suspect.Bug.Name}  {fate,-48}  {suspect.Bug.Description}");
         }
 

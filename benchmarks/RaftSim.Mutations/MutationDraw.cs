@@ -1,10 +1,10 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using static Microsoft.CodeAnalysis.CSharp.SyntaxFactory;
+using static System.FormattableString;
 
 namespace RaftSim.Mutations;
 
@@ -22,16 +22,18 @@ internal static class MutationDraw
     /// </summary>
     public static List<Bug> Of(CoreSource source, int seed, int count)
     {
-        SyntaxNode[] nodes =
-            [.. NodesOf(source)
-                .Where(node => node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax))];
+        SyntaxNode[] nodes = [.. NodesOf(source).Where(IsInBody)];
         List<Bug> drawn = [];
         for (int kind = 0; kind < _kinds.Length; kind++)
         {
             // A node is changed once, because a second mutation would find another node in its place.
             HashSet<SyntaxNode> taken = [.. drawn.Select(bug => bug.Edits[0].Node)];
-            drawn.AddRange(All(nodes, _kinds[kind].Name, _kinds[kind].Mutate)
-                .OrderBy(bug => Hash(string.Create(CultureInfo.InvariantCulture, $"{seed} {bug.Name}")), StringComparer.Ordinal)
+            Bug[] shuffled =
+            [
+                .. All(nodes, _kinds[kind].Name, _kinds[kind].Mutate)
+                    .OrderBy(bug => Hash(Invariant($"{seed} {bug.Name}")), StringComparer.Ordinal),
+            ];
+            drawn.AddRange(shuffled
                 .Where(bug => !taken.Contains(bug.Edits[0].Node) && source.Compiles(bug.Edits[0]))
                 .Take((count + kind) / _kinds.Length));
         }
@@ -47,9 +49,13 @@ internal static class MutationDraw
         .Select(mutate).OfType<Edit>()
         .GroupBy(edit => $"{edit.Node.SyntaxTree.FilePath} {kind} {TextOf(edit.Node)}", StringComparer.Ordinal)
         .SelectMany(alike => alike.Select((edit, number) => new Bug(
-            Hash(string.Create(CultureInfo.InvariantCulture, $"{alike.Key} {number}"))[..8],
+            Hash(Invariant($"{alike.Key} {number}"))[..8],
             $"{PlaceOf(edit.Node)} {kind}: {TextOf(edit.Node)}",
             [edit])));
+
+    // An initializer of a static field runs once, before any switch is set.
+    private static bool IsInBody(SyntaxNode node) =>
+        node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax);
 
     // Typed state machines are adapters for a user's code, which default worlds do not have.
     private static bool IsInScope(SyntaxTree file) =>
@@ -114,8 +120,11 @@ internal static class MutationDraw
     private static bool IsLogical(SyntaxNode? node) =>
         node.IsKind(SyntaxKind.LogicalAndExpression) || node.IsKind(SyntaxKind.LogicalOrExpression);
 
-    private static string PlaceOf(SyntaxNode node) => string.Create(CultureInfo.InvariantCulture,
-        $"{node.SyntaxTree.FilePath["src/RaftSim.Core/".Length..]}:{node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}");
+    private static string PlaceOf(SyntaxNode node)
+    {
+        FileLinePositionSpan place = node.GetLocation().GetLineSpan();
+        return Invariant($"{place.Path["src/RaftSim.Core/".Length..]}:{place.StartLinePosition.Line + 1}");
+    }
 
     private static string TextOf(SyntaxNode node) =>
         string.Join(' ', node.ToString().Split(default(char[]), StringSplitOptions.RemoveEmptyEntries));

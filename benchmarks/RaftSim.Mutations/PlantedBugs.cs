@@ -11,17 +11,19 @@ namespace RaftSim.Mutations;
 /// </summary>
 internal static class PlantedBugs
 {
+    private const string Header = "+++ b/";
+
     public static IEnumerable<string> NamesIn(string root) => Directory.GetFiles(Path.Combine(root, "tests/Mutants"), "*.patch")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal);
 
     public static Bug Read(CoreSource source, string name)
     {
         string patch = Path.Combine(source.Root, "tests/Mutants", name + ".patch");
-        string[] lines = File.ReadAllLines(patch);
         SyntaxTree[] touched =
-            [.. lines.Where(line => line.StartsWith("+++ b/", StringComparison.Ordinal)).Distinct().Select(line =>
-            source.Files.FirstOrDefault(file => string.Equals(file.FilePath, line[6..].Split('\t')[0], StringComparison.Ordinal))
-            ?? throw new InvalidOperationException($"{name} changes {line[6..]}: only files of Core can have switches"))];
+        [
+            .. File.ReadLines(patch).Where(line => line.StartsWith(Header, StringComparison.Ordinal))
+                .Select(line => FileOf(line[Header.Length..].Split('\t')[0])).Distinct(),
+        ];
         DirectoryInfo copy = Directory.CreateTempSubdirectory("raftsim-patch-");
         try
         {
@@ -40,6 +42,10 @@ internal static class PlantedBugs
         {
             copy.Delete(recursive: true);
         }
+
+        SyntaxTree FileOf(string path) =>
+            source.Files.FirstOrDefault(file => string.Equals(file.FilePath, path, StringComparison.Ordinal))
+            ?? throw new InvalidOperationException($"{name} changes {path}: only files of Core can have switches");
     }
 
     // Compares the members of a file, a namespace or a type.
@@ -70,8 +76,8 @@ internal static class PlantedBugs
 
     private static IEnumerable<SyntaxNode> PartsOf(SyntaxNode node) =>
         node is BasePropertyDeclarationSyntax { AccessorList: { } list }
-        ? list.Accessors
-        : node.ChildNodes().OfType<MemberDeclarationSyntax>();
+            ? list.Accessors
+            : node.ChildNodes().OfType<MemberDeclarationSyntax>();
 
     private static string KeyOf(SyntaxNode member) => member switch
     {

@@ -14,35 +14,38 @@ internal static class PlantedRace
     public static void Run(IReadOnlyList<Simulator> simulators, IReadOnlyList<string> names, ulong first, int seeds)
     {
         _ = RatesOf(simulators, first + RateSeeds, WarmUpSeeds);
-        Console.WriteLine(
-            Row("virtual seconds a second", RatesOf(simulators, first, RateSeeds).Select(rate => Invariant($"{rate:F0}"))));
+        Print("virtual seconds a second", RatesOf(simulators, first, RateSeeds), rate => $"{rate:F0}");
         List<Search[]> rows = [];
         for (int bug = 0; bug < names.Count; bug++)
         {
             rows.Add([.. simulators.Select(simulator => Find(simulator, bug, first, seeds))]);
-            Console.WriteLine(
-                Row(names[bug], rows[^1].Select(each => Invariant($"{each.Seconds,6:F1} s {each.Seeds,5} {each.Checker}"))));
+            Print(names[bug], rows[^1], each => $"{each.Seconds,6:F1} s {each.Seeds,5} {each.Checker}");
         }
 
         Search[][] columns = [.. simulators.Select((_, column) => rows.Select(row => row[column]).ToArray())];
-        Console.WriteLine(
-            Row("missed", columns.Select(column => Invariant($"{column.Count(each => each.Checker is Search.Missed)}"))));
-        Console.WriteLine(Row("all", columns.Select(column =>
-            Invariant($"{column.Sum(each => each.Seconds),6:F1} s {column.Sum(each => each.Seeds),5}"))));
+        Print("missed", columns, column => $"{column.Count(each => each.Checker is Search.Missed)}");
+        Print("all", columns, column => $"{column.Sum(each => each.Seconds),6:F1} s {column.Sum(each => each.Seeds),5}");
         if (columns is [Search[] own, Search[] other])
         {
+            double ratio = own.Sum(each => each.Seconds) / other.Sum(each => each.Seconds);
             double mean = Math.Exp(own.Zip(other, (one, two) => Math.Log(one.Seconds / two.Seconds)).Average());
-            Console.WriteLine(Invariant(
-                $"ratio of the sums {own.Sum(each => each.Seconds) / other.Sum(each => each.Seconds):F2}, geometric mean of the ratios {mean:F2}"));
+            Console.WriteLine(Invariant($"ratio of the sums {ratio:F2}, geometric mean of the ratios {mean:F2}"));
         }
     }
 
     private static double[] RatesOf(IReadOnlyList<Simulator> simulators, ulong first, int seeds)
     {
-        Outcome[][] rows =
-            [.. Enumerable.Range(0, seeds).Select(i => simulators.Select(each => each.Clean(first + (ulong)i)).ToArray())];
-        return [.. simulators.Select((_, column) =>
-            rows.Sum(row => row[column].VirtualSeconds) / rows.Sum(row => row[column].Seconds))];
+        (double Virtual, double Spent)[] sums = new (double, double)[simulators.Count];
+        for (ulong seed = first; seed < first + (ulong)seeds; seed++)
+        {
+            for (int i = 0; i < sums.Length; i++)
+            {
+                Outcome outcome = simulators[i].Clean(seed);
+                sums[i] = (sums[i].Virtual + outcome.VirtualSeconds, sums[i].Spent + outcome.Seconds);
+            }
+        }
+
+        return Array.ConvertAll(sums, sum => sum.Virtual / sum.Spent);
     }
 
     private static Search Find(Simulator simulator, int bug, ulong first, int seeds)
@@ -62,8 +65,8 @@ internal static class PlantedRace
         return new Search(Search.Missed, seeds, seconds);
     }
 
-    private static string Row(string name, IEnumerable<string> cells) =>
-        $"{name,-42}{string.Concat(cells.Select(cell => $"{cell,-40}"))}".TrimEnd();
+    private static void Print<T>(string name, T[] cells, Func<T, FormattableString> text) =>
+        Console.WriteLine($"{name,-46}{string.Concat(cells.Select(cell => Invariant(text(cell)).PadRight(40)))}".TrimEnd());
 
     private sealed record Search(string Checker, int Seeds, double Seconds)
     {

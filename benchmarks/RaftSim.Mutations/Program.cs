@@ -107,8 +107,8 @@ internal static class Program
 
         string[] Matching(string start) =>
             Array.FindAll(all, name => name.StartsWith(start, StringComparison.Ordinal)) is [_, ..] some
-            ? some
-            : throw new InvalidOperationException($"--only {start}: the name of no bug starts like that");
+                ? some
+                : throw new InvalidOperationException($"--only {start}: the name of no bug starts like that");
     }
 
     private static Option<string[]> Only() =>

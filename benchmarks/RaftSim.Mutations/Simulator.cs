@@ -71,9 +71,10 @@ internal sealed class Simulator : IDisposable
 
     private Process Start()
     {
-        Process worker =
-            Process.Start(new ProcessStartInfo("dotnet", [Path.Combine(_folder.FullName, "RaftSim.Mutations.dll"), "worker"])
+        string program = Path.Combine(_folder.FullName, "RaftSim.Mutations.dll");
+        Process worker = Process.Start(new ProcessStartInfo("dotnet", [program, "worker"])
         {
+            UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -12,15 +12,14 @@ internal static class Unreached
     {
         // A switch that changes nothing still records that it was reached.
         BlockSyntax[] blocks = [.. MutationDraw.NodesOf(source).OfType<BlockSyntax>()];
-        using Simulator simulator =
-            Simulator.Build(source, [.. blocks.Select(block => new Bug("", "", [new Edit(block, Probe)]))]);
-        HashSet<SyntaxNode> reached =
-            [.. Enumerable.Range(1, seeds).SelectMany(seed => simulator.Clean((ulong)seed).Reached)
-                .Select(number => blocks[number])];
-        IEnumerable<BlockSyntax> outermost = blocks.Where(block =>
-            !reached.Contains(block) && block.Ancestors().OfType<BlockSyntax>().All(reached.Contains));
-        foreach (
-            IGrouping<string, BlockSyntax> file in outermost.GroupBy(block => block.SyntaxTree.FilePath, StringComparer.Ordinal))
+        Bug[] probes = [.. blocks.Select(block => new Bug("", "", [new Edit(block, Probe)]))];
+        using Simulator simulator = Simulator.Build(source, probes);
+        IEnumerable<int> numbers = Enumerable.Range(1, seeds).SelectMany(seed => simulator.Clean((ulong)seed).Reached);
+        HashSet<SyntaxNode> reached = [.. numbers.Select(number => blocks[number])];
+        IEnumerable<IGrouping<string, BlockSyntax>> outermost = blocks
+            .Where(block => !reached.Contains(block) && block.Ancestors().OfType<BlockSyntax>().All(reached.Contains))
+            .GroupBy(block => block.SyntaxTree.FilePath, StringComparer.Ordinal);
+        foreach (IGrouping<string, BlockSyntax> file in outermost)
         {
             Console.WriteLine($"{file.Key}: {string.Join(' ', file.Select(LinesOf))}");
         }
@@ -28,7 +27,7 @@ internal static class Unreached
         Console.WriteLine(Invariant($"{reached.Count} of {blocks.Length} blocks ran"));
     }
 
-    private static SyntaxNode Probe(SyntaxNode block, ExpressionSyntax isOn) =>
+    private static BlockSyntax Probe(SyntaxNode block, ExpressionSyntax isOn) =>
         SyntaxFactory.Block(SyntaxFactory.ExpressionStatement(isOn), (BlockSyntax)block);
 
     private static string LinesOf(BlockSyntax block)
