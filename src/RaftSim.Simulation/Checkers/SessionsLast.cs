@@ -17,6 +17,8 @@ internal sealed class SessionsLast(Duration lifetime, int driftPpmMax)
     private MonoTime _usedAt;
     private MonoTime _renewsFrom;
 
+    private MonoTime Due => MonoTime.Max(_usedAt + (lifetime / 3), _renewsFrom);
+
     /// <summary>Checks the reply to an attempt that began at <paramref name="askedAt"/>.</summary>
     public void Answered(ServerReply reply, MonoTime askedAt, MonoTime now)
     {
@@ -32,17 +34,16 @@ internal sealed class SessionsLast(Duration lifetime, int driftPpmMax)
         }
     }
 
-    /// <summary>Records that a renewal has ended without success.</summary>
-    public void RenewalFailed(MonoTime now) => _renewsFrom = now + _pauseMax;
+    /// <summary>Records that a renewal has ended without success. A pause follows only if one was due.</summary>
+    public void RenewalFailed(MonoTime now) => _renewsFrom = now >= Due ? now + _pauseMax : _renewsFrom;
 
     /// <summary>Checks the time for which the caller plans the next renewal.</summary>
     public void Planned(MonoTime renewal)
     {
-        MonoTime due = MonoTime.Max(_usedAt + (lifetime / 3), _renewsFrom);
-        if (renewal != due)
+        if (renewal != Due)
         {
             throw new ViolationException(
-                Name, $"a session with a lifetime of {lifetime}, used at {_usedAt}, is renewed at {renewal}, not at {due}");
+                Name, $"a session with a lifetime of {lifetime}, used at {_usedAt}, is renewed at {renewal}, not at {Due}");
         }
     }
 }

@@ -134,6 +134,18 @@ public sealed class CallingCheckerTests
         Caught("sessions-last", "is renewed at", () => lasts.Planned(At(1_200)));
     }
 
+    // Goal: a failed renewal justifies a pause only if it was due.
+    [Fact]
+    public void A_pause_after_an_early_renewal_is_detected()
+    {
+        SessionsLast lasts = new(Duration.Seconds(3), driftPpmMax: 0);
+        lasts.RenewalFailed(At(999));
+        Caught("sessions-last", "is renewed at", () => lasts.Planned(At(1_999)));
+
+        lasts.RenewalFailed(At(1_000));
+        lasts.Planned(At(2_000));
+    }
+
     private static MonoTime At(long milliseconds) => new(Duration.Milliseconds(milliseconds).Nanos);
 
     private static void Caught(string checker, string text, Action mistake)

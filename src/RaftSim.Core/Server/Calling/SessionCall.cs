@@ -15,8 +15,8 @@ internal sealed class SessionCall(ServerRequest request, MonoTime startedAt)
     /// <summary>Whether it is a command that must not be sent yet.</summary>
     public bool IsWaiting => Number == 0 && Request is ProposeRequest;
 
-    /// <summary>Whether the caller has its reply, or has given up.</summary>
-    public bool IsOver { get; set; }
+    /// <summary>Its place in the queue, if it is a command that had to wait for its turn.</summary>
+    public LinkedListNode<SessionCall>? Place { get; set; }
 
     /// <summary>The position of the server of the last attempt.</summary>
     public int Server { get; set; }

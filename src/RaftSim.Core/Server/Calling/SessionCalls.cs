@@ -17,7 +17,7 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
     private static readonly Duration _longestPause = Duration.Seconds(1);
 
     private readonly SortedSet<ulong> _open = [];
-    private readonly Queue<SessionCall> _waiting = new();
+    private readonly LinkedList<SessionCall> _waiting = new();
     private ulong _last;
     private int _server;
     private MonoTime _usedAt;
@@ -58,7 +58,7 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
         }
         else
         {
-            _waiting.Enqueue(call);
+            call.Place = _waiting.AddLast(call);
         }
 
         return call;
@@ -108,9 +108,11 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
             return null;
         }
 
-        if (call.Request is KeepSessionRequest)
+        // A renewal that fails before one is due must not postpone the next one.
+        bool isGone = final.Kind == ServerErrorKind.SessionGone;
+        if (call.Request is KeepSessionRequest && (isGone || now >= KeepAt))
         {
-            _keepFrom = final.Kind == ServerErrorKind.SessionGone ? MonoTime.Never : now + _longestPause;
+            _keepFrom = isGone ? MonoTime.Never : now + _longestPause;
         }
 
         return final;
@@ -122,17 +124,18 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
     /// </summary>
     public IReadOnlyList<SessionCall> End(SessionCall call)
     {
-        call.IsOver = true;
+        if (call.Place is { List: not null } place)
+        {
+            _waiting.Remove(place);
+        }
+
         _open.Remove(call.Number);
         List<SessionCall>? admitted = null;
-        while (_waiting.TryPeek(out SessionCall? next) && (next.IsOver || HasRoom))
+        while (HasRoom && _waiting.First?.Value is { } next)
         {
-            _waiting.Dequeue();
-            if (!next.IsOver)
-            {
-                Admit(next);
-                (admitted ??= []).Add(next);
-            }
+            _waiting.RemoveFirst();
+            Admit(next);
+            (admitted ??= []).Add(next);
         }
 
         return admitted ?? (IReadOnlyList<SessionCall>)[];
