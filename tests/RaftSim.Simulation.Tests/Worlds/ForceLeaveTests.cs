@@ -22,4 +22,23 @@ public sealed class ForceLeaveTests
         Assert.All(asked, one => Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(one.Reply).Kind));
         Assert.Equal(5, world.Members());
     }
+
+    // Goal: if the request runs out of time before a stopped server counts as failed, the refusal does not call it alive.
+    [Fact]
+    public void A_silent_server_is_not_called_alive()
+    {
+        SimWorld world = new(seed: 2, servers: 3, new SimOptions
+        {
+            Configure = (_, options) => options with { RpcHoldTimeout = Duration.Milliseconds(500) },
+        });
+        int leader = world.AwaitLeader();
+        int stopped = world.Next(leader);
+        RemoveServerRequest request = new(world.Status(stopped).Self.Value, null) { OnlyFailed = true };
+        world.Crash(stopped);
+        world.RunFor(Duration.Milliseconds(200));
+
+        ErrorReply refusal = world.Ask<ErrorReply>(leader, request);
+
+        Assert.EndsWith("silent for long enough to count as failed: try again", refusal.Text, StringComparison.Ordinal);
+    }
 }

@@ -198,16 +198,17 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     // from the request on. If the request has waited for an election, it counts from there: servers answer only their leader.
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
-        string alive = $"{members.Display(server.Id)} is alive, and only a failed server can be forced to leave: stop it first";
+        string name = members.Display(server.Id);
         MonoTime askedAt = AskedAt(pending);
         MonoTime? answeredAt = members.Table.Find(server.Id, server.Disk, members.AddressOf(server))?.AnsweredAt;
         if (server.Id == self.Id || answeredAt > askedAt)
         {
+            string alive = $"{name} is alive, and only a failed server can be forced to leave: stop it first";
             callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
             return false;
         }
 
-        pending.Obstacle = alive;
+        pending.Obstacle = $"{name} has not been silent for long enough to count as failed: try again";
         return now - MonoTime.Max(askedAt, members.LeadsSince) >= self.Options.ElectionTimeout || !members.IsAlive(server, now);
     }
 
