@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using RaftSim.Conformance;
 using RaftSim.Server;
@@ -87,6 +88,22 @@ public sealed class RestoreTests
         }
     }
 
+    // Goal: if a check is repeated, its verdict replaces the earlier one. A refused state is not committed, and no server stops.
+    [Fact]
+    public void A_repeated_check_withdraws_the_earlier_verdict()
+    {
+        SimWorld world = new(seed: 4, servers: 3, new SimOptions { StateMachine = () => new FickleMachine() });
+        int leader = world.AwaitLeader();
+        LogIndex restore = WriteSavedState(world, leader);
+        world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+        world.Ask<ErrorReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+
+        ErrorReply refusal = world.Ask<ErrorReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+
+        Assert.Contains("checked twice", refusal.Text, StringComparison.Ordinal);
+        world.Commit(leader, "after");
+    }
+
     // Goal: state can be restored while all these faults strike, and every checker accepts the result.
     [Fact]
     public void Restores_survive_faults()
@@ -120,5 +137,38 @@ public sealed class RestoreTests
         SimRequest asked = world.Request(server, request);
         Assert.True(world.RunUntil(() => asked.IsOver, Duration.Seconds(15)));
         return asked.Reply!;
+    }
+
+    // Accepts a saved state only at its first check.
+    private sealed class FickleMachine : IStateMachine
+    {
+        private readonly TallyMachine _inner = new();
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _inner.Apply(entry, result);
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => _inner.Query(query, result);
+
+        public ISnapshotSource? Capture() => _inner.Capture();
+
+        public ISnapshotSink BeginRestore() => new FickleSink(_inner.BeginRestore());
+    }
+
+    private sealed class FickleSink(ISnapshotSink inner) : ISnapshotSink
+    {
+        private int _checks;
+
+        public void Write(ReadOnlySpan<byte> bytes) => inner.Write(bytes);
+
+        public void Verify()
+        {
+            if (++_checks > 1)
+            {
+                throw new FormatException("checked twice");
+            }
+        }
+
+        public void Commit() => inner.Commit();
+
+        public void Dispose() => inner.Dispose();
     }
 }

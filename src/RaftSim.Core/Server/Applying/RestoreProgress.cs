@@ -66,7 +66,9 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     {
         if (command.Step.Verb == RestoreVerb.Verify)
         {
+            // The state machine may refuse a state that it has accepted before, so only the latest check counts.
             _verifying = ((command.Step.Restore, command.Step.Number), index);
+            _verified = default;
             _problem = null;
         }
         else if (command.Step.Verb == RestoreVerb.Commit)
