@@ -42,8 +42,8 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
     public void Raised(int server, in ServerEvent raised)
     {
         _hasOtherCause |= raised.Code is { Action: EventAction.ReadSnapshot, Phase: EventPhase.Failed };
-        _takesNone |= raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed,
-            Reason: not ReasonCode.DiskFull };
+        _takesNone |= raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed }
+            && raised.Code.Reason != ReasonCode.DiskFull;
         if (raised.Code.Phase == EventPhase.Done && raised.Kind == ServerEventKind.Snapshot)
         {
             _folders[server].HasTaken = raised.Code.Action == EventAction.TakeSnapshot;

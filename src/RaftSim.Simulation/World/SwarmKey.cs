@@ -35,6 +35,7 @@ internal static class SwarmKey
     public const ushort UncommittedEntries = 36;
     public const ushort HasMinQuorum = 37;
     public const ushort MinQuorum = 38;
+    public const ushort IsTiny = 39;
     public const ushort CopiesOnWrite = 40;
     public const ushort HasLull = 41;
     public const ushort HasStateOnDisk = 50;
@@ -42,7 +43,6 @@ internal static class SwarmKey
     public const ushort StateSyncDelay = 52;
     public const ushort PagesLog = 60;
     public const ushort LogMemoryBytes = 61;
-    public const ushort IsTiny = 90;
     public const ushort HasLargeSegments = 91;
     public const ushort LimitsTrail = 92;
     public const ushort TrailingBytes = 93;
