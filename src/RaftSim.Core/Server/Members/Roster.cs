@@ -21,6 +21,9 @@ internal sealed class Roster(ulong firstVersion)
 
     private readonly SortedDictionary<ServerId, Entry> _entries = [];
 
+    // On a follower: the entries that the leader has not sent since it began its roster from the start.
+    private readonly SortedSet<ServerId> _unconfirmed = [];
+
     // On the leader: the versions that the followers have reported, and the range of those that it has made in this term.
     private readonly Lookup<ServerId, ulong> _followers = new();
     private ulong _termVersion = firstVersion;
@@ -80,19 +83,46 @@ internal sealed class Roster(ulong firstVersion)
     public void Take(RosterPart? part, MonoTime now)
     {
         MissingSince = part is null ? MonoTime.Min(MissingSince, now) : MonoTime.Never;
-        if (part is not null && (part.Since == 0 || part.Since == Version))
+        if (part is null || (part.Since != 0 && part.Since != Version))
         {
-            Version = part.Through;
-            foreach (AgentMember member in part.Members)
+            return;
+        }
+
+        if (part.Since == 0)
+        {
+            _unconfirmed.UnionWith(_entries.Keys);
+        }
+
+        Version = part.Through;
+        foreach (AgentMember member in part.Members)
+        {
+            Put(new Entry(member, now, Version: 0));
+        }
+
+        if (part.Members.Count < PartMembersMax)
+        {
+            DistrustUnconfirmed();
+        }
+    }
+
+    // The leader does not know these servers, so it would never report their failure.
+    private void DistrustUnconfirmed()
+    {
+        foreach (ServerId id in _unconfirmed)
+        {
+            if (Find(id) is { } entry)
             {
-                Put(new Entry(member, now, Version: 0));
+                _entries[id] = entry with { Member = entry.Member with { Status = NodeStatus.Left } };
             }
         }
+
+        _unconfirmed.Clear();
     }
 
     private void Put(Entry entry)
     {
         _entries[entry.Member.Id] = entry;
+        _unconfirmed.Remove(entry.Member.Id);
         if (_entries.Count > EntriesMax)
         {
             _entries.Remove(All.MinBy(static one => (one.Member.Status == NodeStatus.Alive, one.At))!.Member.Id);
