@@ -67,6 +67,7 @@ internal sealed class Announcements(SimWorld world) : IChecker
             causes += input.Kind == ServerInputKind.Received && Hear(server, speaker, input.Envelope, earlier) ? 1 : 0;
         }
 
+        RequireContent(server, speaker, earlier, inputs.Length);
         int regular = 0;
         if (now >= speaker.DueAt)
         {
@@ -108,6 +109,19 @@ internal sealed class Announcements(SimWorld world) : IChecker
 
         return heard.WantsAnswer || !heard.AskedAt.IsNone || envelope.ToAddress != speaker.Options.Address
             || !Senders.Has(status.Configuration, envelope) || !Senders.Has(earlier.Configuration, envelope);
+    }
+
+    // A member that has stopped asking for admission does not begin again while it keeps its leader and its configuration.
+    // In a step with several inputs, it may have lost the leader and found it again.
+    private void RequireContent(SimServer server, Speaker speaker, in RaftStatus earlier, int inputs)
+    {
+        ref readonly RaftStatus status = ref server.Status;
+        speaker.IsContent = speaker.IsContent && inputs <= 1 && !status.Leader.IsNone
+            && status.ConfigurationIndex == earlier.ConfigurationIndex && status.Term == earlier.Term;
+        if (speaker.IsContent && speaker.Sent.Count > 0 && speaker.Sent.Exists(static one => one.Said.Intent == JoinIntent.Asks))
+        {
+            Fail(server, "is a member and follows a leader, but asks for admission");
+        }
     }
 
     // Requires what is due at every interval. Returns how many announcements that may be.
@@ -159,6 +173,7 @@ internal sealed class Announcements(SimWorld world) : IChecker
             Fail(server, "is a member and follows a leader, but still asks for admission");
         }
 
+        speaker.IsContent = true;
         return own.Address == speaker.Options.Address ? 1 : 2;
     }
 
@@ -194,6 +209,9 @@ internal sealed class Announcements(SimWorld world) : IChecker
 
         /// <summary>Whether it has certainly made its first round, in which it asks all servers.</summary>
         public bool HasAnnounced { get; set; }
+
+        /// <summary>Whether it has made a round as a member with a leader, and has certainly stayed one.</summary>
+        public bool IsContent { get; set; }
 
         /// <summary>Whether it was asked to leave. It is silent while it does.</summary>
         public bool MayLeave { get; set; }

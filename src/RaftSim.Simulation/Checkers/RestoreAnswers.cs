@@ -97,6 +97,11 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
         {
             Watch(open, observation.Server, observation.Now);
         }
+
+        if (_followed > 0 && world.At(observation.Server).Node is { IsRestoring: true })
+        {
+            RequireOpen(observation.Server, observation.Now);
+        }
     }
 
     /// <inheritdoc/>
@@ -180,6 +185,19 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
         bool hasWrongLength = saves.Whole.Any(saved => saved.Length != written.Length
             && saved.AsSpan().CommonPrefixLength(written.Span) == Math.Min(saved.Length, written.Length));
         return verb == RestoreVerb.Verify && hasWrongLength ? false : null;
+    }
+
+    // A server takes no snapshot during a restore, so it must drop one that has ended, or whose term has.
+    private void RequireOpen(int server, in RaftStatus now)
+    {
+        LogIndex applied = now.Applied;
+        if (applied == now.HandedOut && applied <= history.Last
+            && history.Restores.Steps.LastOrDefault(step => step.Index <= applied) is { } last
+            && (last.Command.Step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon
+                || last.Term != history.EntryAt(applied).Term))
+        {
+            throw new ViolationException(Name, $"server {server} keeps a restore that has ended before index {applied.Next}");
+        }
     }
 
     private void JudgeRefusedCommit(in ReplyObservation refusal)

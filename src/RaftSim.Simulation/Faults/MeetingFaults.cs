@@ -10,7 +10,8 @@ internal static class MeetingFaults
     private static void Strike(FaultStrike strike)
     {
         Prng random = strike.Draw.Stream();
-        Meeting.Run(strike.World, new MeetingPlace(random), (int)random.Below((ulong)Visits.All.Length));
+        (int visit, int chore) = ((int)random.Below((ulong)Visits.All.Length), (int)random.Below((ulong)Chores.All.Length));
+        Meeting.Run(strike.World, new MeetingPlace(random), visit, chore);
         strike.Fired();
     }
 }

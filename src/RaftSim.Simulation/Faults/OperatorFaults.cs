@@ -81,6 +81,13 @@ internal static class OperatorFaults
             ? new RemoveServerRequest(id.Value, null)
             : new RemoveServerRequest(null, strike.World.AddressOf(removed).Value);
         strike.Budget.Removing(strike.Ask(asked, request)!);
+
+        // An impatient operator asks again, while the removal is not committed yet.
+        if (strike.Draw.PerMille(RemoveKey.IsRepeated, 250) && strike.Ask(asked, request with { }) is { } repeated)
+        {
+            strike.Budget.Removing(repeated);
+        }
+
         return true;
     }
 
@@ -171,6 +178,7 @@ internal static class OperatorFaults
     private abstract class RemoveKey : StrikeKey
     {
         public const ushort Count = 5;
+        public const ushort IsRepeated = 6;
         public const ushort IsById = 5;
     }
 

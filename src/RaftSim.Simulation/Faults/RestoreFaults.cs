@@ -8,6 +8,7 @@ namespace RaftSim.Simulation.Faults;
 internal static class RestoreFaults
 {
     private const int MannersPart = 0;
+    private const int AttemptsMax = 4;
 
     // A leader waits 30 s for each step, so none of these pauses is too long, but two of them may be.
     private static readonly Duration _longPauseMin = Duration.Seconds(10);
@@ -27,6 +28,7 @@ internal static class RestoreFaults
         Hurries,
         Dawdles,
         WritesAfterCheck,
+        MovesLeadership,
         NamesOtherMachine,
     }
 
@@ -35,6 +37,7 @@ internal static class RestoreFaults
         Saving = 100,
         TokensBefore,
         TokensBetween,
+        NextAttempt,
     }
 
     private static void Save(FaultStrike strike)
@@ -45,7 +48,7 @@ internal static class RestoreFaults
         {
             strike.OnEffect();
             ChangeTokens(strike, Part.TokensBetween);
-            strike.Later(draw.Around(RestoreKey.Pause, Duration.Seconds(3)), new Restoring(strike, saved).Begin);
+            strike.Later(draw.Around(RestoreKey.Pause, Duration.Seconds(3)), new Restoring(strike, saved, draw, 1).Begin);
         });
     }
 
@@ -58,18 +61,18 @@ internal static class RestoreFaults
         }
     }
 
-    private sealed class Restoring(FaultStrike strike, SavedPartReply saved)
+    private sealed class Restoring(FaultStrike strike, SavedPartReply saved, Draw draw, int attempt)
     {
-        private readonly Slip? _slip = strike.Draw.PerMille(RestoreKey.Slips, 600)
-            ? (Slip)strike.Draw.Below(RestoreKey.Slip, (int)Slip.NamesOtherMachine + 1)
+        private readonly Slip? _slip = draw.PerMille(RestoreKey.Slips, attempt == 1 ? 600 : 800)
+            ? (Slip)draw.Below(RestoreKey.Slip, (int)Slip.NamesOtherMachine + 1)
             : null;
 
-        private readonly List<RestoreSnapshotRequest> _steps = [];
+        private readonly List<ServerRequest> _steps = [];
         private int _requests;
 
         public void Begin()
         {
-            if (MustWait())
+            if (attempt == 1 && MustWait())
             {
                 return;
             }
@@ -82,6 +85,10 @@ internal static class RestoreFaults
                 {
                     Plan(begun.Index);
                     Take(0);
+                }
+                else
+                {
+                    TryAgain();
                 }
             });
         }
@@ -97,39 +104,43 @@ internal static class RestoreFaults
             if (_slip == Slip.Damages)
             {
                 // The last byte of the manifest's length, or its first tag. The archive's checksum covers all other damage.
-                state[sizeof(int) - strike.Draw.Below(RestoreKey.Damaged, 2)] = byte.MaxValue;
+                state[sizeof(int) - draw.Below(RestoreKey.Damaged, 2)] = byte.MaxValue;
             }
 
-            int parts = 1 + strike.Draw.Below(RestoreKey.Parts, 6);
+            int parts = 1 + draw.Below(RestoreKey.Parts, 6);
             for (int part = 0; part < parts; part++)
             {
                 (int from, int to) = (state.Length / parts * part, state.Length / parts * (part + 1));
-                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)part), part == parts - 1 ? state[from..] : state[from..to]));
+                _steps.Add(new RestoreSnapshotRequest(
+                    new(RestoreVerb.Write, name, (ulong)part), part == parts - 1 ? state[from..] : state[from..to]));
             }
 
-            _steps.Add(new(new(RestoreVerb.Verify, name, (ulong)parts)));
+            _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Verify, name, (ulong)parts)));
             if (_slip == Slip.WritesAfterCheck)
             {
-                _steps.Add(new(new(RestoreVerb.Write, name, (ulong)parts++), state.AsMemory(0, 1)));
+                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, name, (ulong)parts++), state.AsMemory(0, 1)));
             }
 
             // One in three states counts as coming from another cluster, with a longer log.
-            LogIndex savedIndex = saved.Last.Index + (strike.Draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
-            _steps.Add(new(new(RestoreVerb.Commit, name, (ulong)parts) { SavedIndex = savedIndex }));
-            int at = strike.Draw.Below(RestoreKey.LastStep, _steps.Count);
+            LogIndex savedIndex = saved.Last.Index + (draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
+            _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Commit, name, (ulong)parts) { SavedIndex = savedIndex }));
+            int at = draw.Below(RestoreKey.LastStep, _steps.Count);
             switch (_slip)
             {
                 case Slip.GivesUp:
                     _steps.RemoveRange(at, _steps.Count - at);
                     break;
                 case Slip.Abandons:
-                    _steps.Insert(at, new(new(RestoreVerb.Abandon, name)));
+                    _steps.Insert(at, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, name)));
                     break;
                 case Slip.RepeatsStep:
                     _steps.Insert(at, _steps[at] with { });
                     break;
                 case Slip.SkipsStep:
                     _steps.RemoveAt(at);
+                    break;
+                case Slip.MovesLeadership:
+                    _steps.Insert(at, new TransferLeadershipRequest(null, null));
                     break;
             }
         }
@@ -139,12 +150,13 @@ internal static class RestoreFaults
         {
             if (step == _steps.Count)
             {
+                TryAgain();
                 return;
             }
 
             Duration pause = _slip == Slip.Dawdles && step < 3
-                ? strike.Draw.At(step).Between(StepKey.Pause, _longPauseMin, _longPauseMax)
-                : strike.Draw.At(step).Around(StepKey.Pause, Duration.Milliseconds(_slip == Slip.Hurries ? 5 : 50));
+                ? draw.At(step).Between(StepKey.Pause, _longPauseMin, _longPauseMax)
+                : draw.At(step).Around(StepKey.Pause, Duration.Milliseconds(_slip == Slip.Hurries ? 5 : 50));
             strike.Later(pause, () =>
             {
                 if (_slip == Slip.Hurries)
@@ -159,7 +171,16 @@ internal static class RestoreFaults
             });
         }
 
-        private int NextServer() => strike.Draw.At(_requests++).Below(StepKey.Asked, strike.World.ServerCount);
+        // An operator who has hurried does not know yet how the restore ends.
+        private void TryAgain()
+        {
+            if (_slip is not (null or Slip.GivesUp or Slip.Hurries) && attempt < AttemptsMax)
+            {
+                new Restoring(strike, saved, draw.At((int)Part.NextAttempt), attempt + 1).Begin();
+            }
+        }
+
+        private int NextServer() => draw.At(_requests++).Below(StepKey.Asked, strike.World.ServerCount);
     }
 
     // The keys of a saved state that is restored.

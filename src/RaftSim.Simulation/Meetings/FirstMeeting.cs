@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Meetings;
 /// <param name="founders">The servers, from 0 on. So server 0 writes the first configuration, and leads.</param>
 internal sealed class FirstMeeting(MeetingPlace place, int[] founders)
 {
-    /// <summary>Starts the servers in any order. The last one may have wrong settings at first, or a delay.</summary>
+    /// <summary>Starts the servers in any order. One may have wrong settings at first or a delay, or lose its disk.</summary>
     public void Form()
     {
         int last = place.AnyOf(founders);
@@ -35,6 +35,9 @@ internal sealed class FirstMeeting(MeetingPlace place, int[] founders)
             case 3:
                 Listen(last);
                 return;
+            case 4 or 5:
+                Replace(place.AnyOf([.. founders.Where(server => server != last)]));
+                break;
         }
 
         place.Start(last, founders);
@@ -52,6 +55,14 @@ internal sealed class FirstMeeting(MeetingPlace place, int[] founders)
         {
             place.AwaitRefusal(reporter, EventAction.FormCluster, reason, MeetingPlace.Soon);
         }
+    }
+
+    // The others have met the server with its former disk.
+    private void Replace(int server)
+    {
+        place.World.Wipe(server);
+        place.Start(server, founders);
+        place.Idle();
     }
 
     private void Listen(int server)

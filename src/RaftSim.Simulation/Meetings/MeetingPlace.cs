@@ -1,3 +1,4 @@
+using System.Text;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -46,6 +47,9 @@ internal sealed class MeetingPlace : IChecker
     public Duration Interval => _usual[0].AnnounceInterval;
 
     public Duration FailureTimeout => _usual[0].FailureTimeout;
+
+    /// <summary>Returns a command for a <see cref="NotesMachine"/>.</summary>
+    public static ProposeRequest Note(string text) => new(Encoding.UTF8.GetBytes(text));
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
@@ -103,6 +107,10 @@ internal sealed class MeetingPlace : IChecker
         _events.Exists(one => (one.Server, one.Incarnation) == (server, World.At(server).Incarnation)
             && one.Event.Code == new EventCode(action, phase, reason));
 
+    /// <summary>Returns how many events of a kind a server has raised since its last start.</summary>
+    public int CountEvents(int server, ServerEventKind kind) =>
+        _events.Count(one => (one.Server, one.Incarnation, one.Event.Kind) == (server, World.At(server).Incarnation, kind));
+
     /// <summary>Requires that a server reports a refusal in time, or has done so.</summary>
     public void AwaitRefusal(int server, EventAction action, ReasonCode reason, Duration within) => Await(
         () => HasReported(server, action, EventPhase.Refused, reason), within, $"server {server} does not report {reason}");
@@ -124,6 +132,15 @@ internal sealed class MeetingPlace : IChecker
     {
         Await(() => request.Reply is not null, within, $"server {request.Server} does not answer");
         return request.Reply!;
+    }
+
+    /// <summary>Returns the reply to a new request, which must come soon and have a type.</summary>
+    public TReply Ask<TReply>(int server, ServerRequest request)
+        where TReply : ServerReply
+    {
+        ServerReply reply = ReplyTo(World.Request(server, request), Soon);
+        Require(reply is TReply, $"server {server} answers {request} with {reply}");
+        return (TReply)reply;
     }
 
     /// <summary>Runs the world until something is true, which must be in time.</summary>

@@ -25,6 +25,8 @@ internal sealed class Visits(MeetingPlace place)
         ("a server joins", static visits => visits.Join()),
         ("a server of another region asks to join", static visits => visits.JoinFromElsewhere()),
         ("a server with the name of a member asks to join", static visits => visits.JoinAsNamesake()),
+        ("a server without the state machine asks to join", static visits => visits.JoinAsOld()),
+        ("a server that hears nothing asks to join", static visits => visits.JoinAsDeaf()),
         ("a server asks where no cluster is", static visits => visits.JoinNothing()),
         ("two clusters are asked to join", static visits => visits.JoinClusters()),
         ("a second cluster runs at the address of a member", static visits => visits.TakeAddress()),
@@ -41,6 +43,7 @@ internal sealed class Visits(MeetingPlace place)
         place.Require(request is null || place.ReplyTo(request, place.Interval + _soon) == new JoinReply(1, "", ""),
             $"the answer is {request?.Reply}");
         _world.RunFor(place.FailureTimeout + place.Interval);
+        Naming.Require(place, Leader);
     }
 
     private void JoinFromElsewhere()
@@ -63,6 +66,39 @@ internal sealed class Visits(MeetingPlace place)
         place.AwaitRefusal(Visitor, EventAction.JoinCluster, ReasonCode.Rejected, _soon);
         RequireShutOut(request, _world.At(Visitor).Options.RequestTimeout + _soon);
         place.Require(place.IsMember(_follower, Leader), "the member has lost its place");
+        Naming.Require(place, Leader);
+    }
+
+    // The command that first uses the state machine may not be committed yet.
+    private void JoinAsOld()
+    {
+        place.Expect(ReasonCode.OlderRelease);
+        place.Expect(ReasonCode.Rejected);
+        _world.Network.Rule = static (from, _, _) => from is 1 or 2 ? Verdict.Delay(_soon) : Verdict.Keep;
+        _world.Request(Leader, MeetingPlace.Note("used"));
+        _world.At(Visitor).Code.IsNewInstalled = false;
+        SimRequest? request = Approach(Leader, static options => options, mayInvite: false);
+        place.AwaitRefusal(Leader, EventAction.AddServer, ReasonCode.OlderRelease, _soon);
+        place.AwaitRefusal(Visitor, EventAction.JoinCluster, ReasonCode.Rejected, _soon);
+        _world.Network.Rule = null;
+        RequireShutOut(request, _world.At(Visitor).Options.RequestTimeout + _soon);
+        _world.At(Visitor).Code.IsNewInstalled = true;
+        Join();
+    }
+
+    // The leader must not add and remove it again and again. It asks whether the server answers, and admits it then.
+    private void JoinAsDeaf()
+    {
+        place.Expect(ReasonCode.Unavailable);
+        _world.Network.Rule = static (_, to, _) => to == Visitor ? Verdict.Drop : Verdict.Keep;
+        place.Start(Visitor, [Visitor], options => options with { Join = [_world.AddressOf(Leader)] });
+        place.Await(IsAdded, _soon, "the server is not added");
+        place.Ask<DoneReply>(Leader, new RemoveServerRequest(_world.Status(Visitor).Self.Value, null));
+        place.Forbid(IsAdded, place.Interval * 2, "the server is added again, although it has never answered");
+        _world.Network.Rule = null;
+        place.Await(() => place.IsMember(Visitor, Leader), (place.Interval * 2) + _soon, "the server is not admitted");
+
+        bool IsAdded() => place.IsConfigured(Visitor, Leader);
     }
 
     // The address is that of the server itself, of no server, or of one that waits for a cluster.
@@ -173,6 +209,7 @@ internal sealed class Visits(MeetingPlace place)
         place.AwaitRefusal(Leader, EventAction.Contact, ReasonCode.SameName, _soon);
         place.Forbid(() => !place.IsConfigured(1, Leader) || !place.IsConfigured(2, Leader), place.Interval * 2,
             "a member has lost its place");
+        Naming.Require(place, Leader);
     }
 
     // Starts the visitor, and makes it join a server: by its settings, by a request to it, or by a request to that server.

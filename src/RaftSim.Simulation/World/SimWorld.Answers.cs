@@ -21,7 +21,11 @@ public sealed partial class SimWorld
     private IChecker[] StartJudges()
     {
         Replies = new TrueAnswers(this, _history, _settings);
-        return [Replies, Replies.Calm, new RequestsRepeated(this), .. Replies.Judges];
+        return
+        [
+            Replies, Replies.Calm, Replies.Failures, new RequestsRepeated(this), new LostWritesResent(this, _history),
+            .. Replies.Judges,
+        ];
     }
 
     // This may stop servers, so it comes after all other checks.

@@ -184,6 +184,10 @@ public sealed partial class SimWorld
         _hash.Add(from);
         _hash.Add(_digest.Of(envelope));
         _announcements!.Offered(from, envelope);
+        if (envelope.Message.Kind is ServerMessageKind.StatsRequest or ServerMessageKind.StatsReply)
+        {
+            Replies?.OffersStats(At(from), envelope);
+        }
     }
 
     private void Take(SimServer server, in ServerInput input) => Take(server, new ReadOnlySpan<ServerInput>(in input));

@@ -1,5 +1,7 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Meetings;
 
 namespace RaftSim.Simulation;
 
@@ -45,9 +47,12 @@ public sealed partial class SimWorld
             EncodesMessages = encodesMessages,
             IsChecked = false,
             HasSeveralClusters = true,
+            StateMachine = static () => new NoStateMachine(),
+            UpgradedStateMachine = static () => new NotesMachine(),
             CheckersOf = _ => [judge],
         });
         Array.ForEach(world._servers, server => world.Wipe(server.Number));
+        Array.ForEach(world._servers, static server => server.Code.IsNewInstalled = true);
         return world;
     }
 

@@ -50,6 +50,7 @@ public sealed class EveryCheckerTests
         ["log-matching"] = typeof(RaftCheckerTests),
         ["log-memory"] = typeof(PagedLogTests),
         ["meetings"] = typeof(MeetingTests),
+        ["member-reports"] = typeof(FalseAnswerTests),
         ["never-struck"] = typeof(SwarmTests),
         ["no-exceptions"] = typeof(BrokenWorldTests),
         ["no-fatal"] = typeof(PlantedDefectTests),

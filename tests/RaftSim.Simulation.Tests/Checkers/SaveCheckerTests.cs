@@ -125,6 +125,19 @@ public sealed class SaveCheckerTests
         _world.AwaitTally(2);
     }
 
+    // Goal: a server that has applied the end of a restore must not keep it, because it would never take a snapshot again.
+    [Fact]
+    public void A_restore_that_is_kept_after_its_end_is_detected()
+    {
+        RestoreSnapshotRequest abandon = new(new(RestoreVerb.Abandon, WriteState()));
+        LogIndex end = _world.Ask<CommandReply>(_leader, abandon).Index;
+        WriteState();
+        Raft.RaftStatus earlier = _world.Status(_leader) with { Applied = end, HandedOut = end };
+        ServerObservation seen = new(_leader, 1, default, earlier, earlier, default, _world.At(_leader).Log, end);
+
+        Assert.Contains("keeps a restore", Caught(_restores, () => _restores.Observe(seen)), StringComparison.Ordinal);
+    }
+
     private SaveSnapshotRequest Next() => new(Stale: true, _first.Save, 1);
 
     // Begins to restore the saved state, and writes both parts. Returns the name of the restore.

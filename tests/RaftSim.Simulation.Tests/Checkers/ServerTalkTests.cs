@@ -33,6 +33,14 @@ public sealed class ServerTalkTests
         RequireViolation("announcements", "without a reason");
     }
 
+    // Goal: a member has no reason to ask for admission.
+    [Fact]
+    public void A_member_that_asks_for_admission_is_reported()
+    {
+        Announce(_follower, Lane.Datagram, JoinIntent.Asks);
+        RequireViolation("announcements", "but asks for admission");
+    }
+
     // Goal: a follower that lets an interval pass without an announcement to its leader is reported.
     [Fact]
     public void A_missing_announcement_is_reported()
@@ -73,7 +81,7 @@ public sealed class ServerTalkTests
         Assert.Contains(text, violation.Explanation, StringComparison.Ordinal);
     }
 
-    private void Announce(int server, Lane lane) => _world.Network.Transport(server).TrySend(new Envelope
+    private void Announce(int server, Lane lane, JoinIntent intent = default) => Send(server, new Envelope
     {
         Cluster = _world.Node(server).Cluster,
         From = _world.Node(server).Id,
@@ -84,6 +92,9 @@ public sealed class ServerTalkTests
         Message = ServerMessage.Of(new Announcement
         {
             Name = $"s{server}", Region = "global", Version = "0.1.0", RaftProtocol = 3, IsEmpty = false, PeerListHash = 0,
+            Intent = intent,
         }),
     });
+
+    private void Send(int server, Envelope envelope) => _world.Network.Transport(server).TrySend(envelope);
 }

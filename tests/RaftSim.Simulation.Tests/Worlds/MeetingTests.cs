@@ -10,16 +10,16 @@ public sealed class MeetingTests
 {
     public static TheoryData<int> EveryVisit => [.. Enumerable.Range(0, Visits.All.Length)];
 
-    // Goal: the servers keep their promises in every visit, whatever is drawn. The world that asks for it does not change.
+    // Goal: the servers keep their promises in every chore and visit. The world that asks for it does not change.
     [Theory]
     [MemberData(nameof(EveryVisit))]
     public void Servers_keep_their_promises(int visit)
     {
         SimWorld origin = new(seed: 1);
         long events = origin.Events;
-        for (int key = 1; key <= Repeats.Of(4, 100); key++)
+        for (int key = 1; key <= Repeats.Of(5, 100); key++)
         {
-            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(visit).Stream()), visit);
+            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(visit).Stream()), visit, key % Chores.All.Length);
         }
 
         Assert.Equal(events, origin.Events);
@@ -31,9 +31,21 @@ public sealed class MeetingTests
     {
         MeetingPlace place = new(new Draw(1).Stream());
         place.World.Network.Rule = (from, _, _) => from == 3 ? Verdict.Delay(place.Interval) : Verdict.Keep;
-        ViolationException violation = Assert.Throws<ViolationException>(() => Meeting.Run(new SimWorld(seed: 1), place, 0));
+        ViolationException violation = Assert.Throws<ViolationException>(() => Meeting.Run(new SimWorld(seed: 1), place, 0, 1));
         Assert.Equal("meetings", violation.Checker);
         Assert.Contains("the server is not admitted within", violation.Message, StringComparison.Ordinal);
+    }
+
+    // Goal: followers that are late with a committed command are reported.
+    [Fact]
+    public void Late_news_is_reported()
+    {
+        MeetingPlace place = new(new Draw(1).Stream());
+        new FirstMeeting(place, [0, 1, 2]).Form();
+        place.World.RunFor(place.Interval * 2);
+        place.World.At(1).ApplyMean = place.World.At(2).ApplyMean = place.Interval;
+        Violation violation = Assert.Throws<SimulationFailedException>(() => Chores.All[0].Run(new(place))).Result!.Violation!;
+        Assert.Equal("meetings", violation.Checker);
     }
 
     // Goal: a refusal needs a cause, and is reported only once.

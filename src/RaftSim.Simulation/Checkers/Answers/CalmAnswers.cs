@@ -112,7 +112,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             case 2 or 3 when voters.Length >= 2:
                 ForceOut(leader, voters, isAnotherRemoved: asked == leader);
                 break;
-            case 4 when voters.Length >= 2:
+            case 4 or 5 when voters.Length >= 2:
                 Miss(voters[0], asked == voters[0] ? voters[1] : asked);
                 break;
             case var _ when voters.Length > 0:
@@ -143,8 +143,29 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
     {
         ShutDown(server);
         RequireMembers(asked);
+        bool isGivenUp = TryGiveUp(server, asked);
         world.Restart(server);
+        if (isGivenUp)
+        {
+            Readmit(server, asked);
+        }
+
         RequireMembers(asked);
+    }
+
+    // A server that autopilot has removed can still be removed for good, by its id.
+    private bool TryGiveUp(int server, int asked)
+    {
+        ServerId id = IdOf(server);
+        world.RunFor(world.At(asked).Options.AutopilotReconcileInterval);
+        if (world.Leader is not int leader || !world.Status(leader).Configuration.Absent.Any(absent => absent.Id == id))
+        {
+            return false;
+        }
+
+        Repeat(asked, () => new RemoveServerRequest(id.Value, null), static reply => reply is DoneReply,
+            $"give up the absent server {server}", tries: 3);
+        return true;
     }
 
     private void Leave(int server, int member)

@@ -15,6 +15,7 @@ internal static class RequestKinds
     private const string Operators = "operator-answers";
     private const string Sessions = "session-answers";
     private const string Status = "status-answers";
+    private const string Members = "member-reports";
     private const string Removals = "removal-answers";
     private const string Transfers = "transfer-answers";
     private const string Records = "record-history";
@@ -32,9 +33,9 @@ internal static class RequestKinds
         Write<KeepSessionRequest, DoneReply>("keep a session", Sessions).Or(SessionGone),
         Write<CloseSessionRequest, DoneReply>("close a session", Sessions),
 
-        Local<GetRaftConfigurationRequest, RaftConfigurationReply>("stale Raft configuration", Settings, Status)
+        Local<GetRaftConfigurationRequest, RaftConfigurationReply>("stale Raft configuration", Settings, Status, Members)
             .Only<GetRaftConfigurationRequest>(one => one.Stale),
-        Read<GetRaftConfigurationRequest, RaftConfigurationReply>("Raft configuration", Settings, Status),
+        Read<GetRaftConfigurationRequest, RaftConfigurationReply>("Raft configuration", Settings, Status, Members),
         Local<GetAutopilotConfigRequest, AutopilotConfigReply>("stale settings", Settings, Status).Or(NotFound)
             .Only<GetAutopilotConfigRequest>(one => one.Stale),
         Read<GetAutopilotConfigRequest, AutopilotConfigReply>("settings", Settings, Status).Or(NotFound),
@@ -43,7 +44,7 @@ internal static class RequestKinds
         Write<SetAutopilotConfigRequest, SetAutopilotConfigReply>("check and set settings", Settings),
         Read<GetAutopilotHealthRequest, AutopilotHealthReply>("health", "health-truth", Status),
         Read<GetAutopilotExplanationRequest, AutopilotExplanationReply>("explanation", Status),
-        Local<GetAgentRequest, AgentReply>("agent", Status),
+        Local<GetAgentRequest, AgentReply>("agent", Status, Members),
 
         Local<JoinRequest, JoinReply>("join", "join-answers"),
         Write<LeaveRequest, DoneReply>("leave", Operators, Removals, "orderly-stops").Or(Refused),

@@ -5,10 +5,10 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the replies in which a server describes its present state: the Raft configuration, the members, autopilot's
+/// Checks the replies in which a server describes its present state: the Raft configuration, the agent's status, autopilot's
 /// explanation, a read index, and that it has no settings or no health yet.
 /// </summary>
-internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> voices) : IJudge
+internal sealed class StatusAnswers(SettingsHistory settings) : IJudge
 {
     private readonly PerServer<List<(Term Term, ServerId Subject)>> _events = new(_ => []);
 
@@ -37,7 +37,7 @@ internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> 
         return reply switch
         {
             RaftConfigurationReply shown => WhyFalse(shown, now),
-            AgentReply agent => WhyFalse(taken, agent, now),
+            AgentReply agent when !IsTrue(taken, agent, now) => "that is not its status",
             ReadIndexReply read when read.Index < taken.Committed || read.Index > now.LastIndex =>
                 $"index {read.Index} is not between {taken.Committed}, which was committed before, and the end of its log",
             AutopilotHealthReply or AutopilotExplanationReply when now.Role != RaftRole.Leader => "it does not lead",
@@ -89,40 +89,6 @@ internal sealed class StatusAnswers(SettingsHistory settings, PerServer<Voices> 
         };
     }
 
-    private string? WhyFalse(TakenRequest taken, AgentReply agent, RaftStatus now)
-    {
-        ServerId[] ids = [.. agent.Members.Select(static member => member.Id)];
-        if (agent.Status != now || agent.LeaderContact != taken.Now - now.LeaderContact
-            || (now.Leader.IsNone && !agent.Leader.IsNone))
-        {
-            return "that is not its status";
-        }
-
-        if (!ids.SequenceEqual(ids.Concat(now.Configuration.Servers.ToArray().Select(static one => one.Id)).Append(now.Self)
-            .Distinct().Order()))
-        {
-            return "the members must include itself and its configuration, each once, ordered by id";
-        }
-
-        return agent.Members.FirstOrDefault(member => !MayBe(taken, member, now)) is { } wrong
-            ? $"{wrong.Id} is not {wrong.Status}"
-            : null;
-    }
-
-    // A server is alive if it was heard within the failure timeout. For that long, the word of a leader counts, too.
-    private bool MayBe(TakenRequest taken, AgentMember member, in RaftStatus now)
-    {
-        Voices heard = voices[taken.Server.Number];
-        MonoTime recent = taken.Now + (taken.Server.Options.FailureTimeout * -1);
-        if (member.Status == NodeStatus.Alive)
-        {
-            return member.Id == now.Self || heard.IsHeardSince(member.Id, recent) || (now.Role == RaftRole.Leader
-                ? heard.Leads.Term != now.Term || heard.Leads.Since >= recent
-                : now.LeaderContact >= recent);
-        }
-
-        return member.Id != now.Self && (now.Configuration.TryFind(member.Id, out ConfiguredServer server)
-            ? member.Status == NodeStatus.Failed && (heard.HasDouble(server) || !(heard.AnsweredAt(server, taken.Now) >= recent))
-            : member.Status == NodeStatus.Left);
-    }
+    private static bool IsTrue(TakenRequest taken, AgentReply agent, RaftStatus now) => agent.Status == now
+        && agent.LeaderContact == taken.Now - now.LeaderContact && (agent.Leader.IsNone || !now.Leader.IsNone);
 }

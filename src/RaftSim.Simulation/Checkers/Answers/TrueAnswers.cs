@@ -23,6 +23,7 @@ internal sealed class TrueAnswers : IChecker
     private readonly Lookup<RequestKind, KindRecord> _kinds = new(ReferenceEqualityComparer.Instance);
     private readonly OrderlyStops _stops;
     private readonly WaitAnswers _waits;
+    private readonly MemberReports _members;
 
     // The replies of leaders that the server receives in the current step.
     private readonly List<ServerReply> _received = [];
@@ -36,9 +37,11 @@ internal sealed class TrueAnswers : IChecker
         Calm = new CalmAnswers(world);
         _stops = new OrderlyStops(world, _voices, _asked.Contains);
         _waits = new WaitAnswers(history);
+        _members = new MemberReports(world, _voices);
+        Failures = new FailureReports(world, _voices);
         Judges =
         [
-            _stops, _waits, new SessionAnswers(world, history), new StatusAnswers(settings, _voices), new JoinAnswers(),
+            _stops, _waits, new SessionAnswers(world, history), new StatusAnswers(settings), _members, new JoinAnswers(),
             new RemovalAnswers(world, history, _voices), new TransferAnswers(_voices),
         ];
         foreach (RequestKind kind in RequestKinds.All)
@@ -55,6 +58,9 @@ internal sealed class TrueAnswers : IChecker
 
     /// <summary>The judges. The world must let them watch, like all checkers.</summary>
     public IReadOnlyList<IJudge> Judges { get; }
+
+    /// <summary>Judges the events about servers that have failed.</summary>
+    public FailureReports Failures { get; }
 
     /// <summary>Asks its own requests at the end of a run.</summary>
     public CalmAnswers Calm { get; }
@@ -80,6 +86,16 @@ internal sealed class TrueAnswers : IChecker
             case ServerInputKind.StopRequested:
                 _stops.Begin(server.Number, now);
                 break;
+        }
+    }
+
+    /// <summary>Called for each request for stats and each answer, even if the network refuses it.</summary>
+    public void OffersStats(SimServer server, in Envelope envelope)
+    {
+        _members.Offered(server, envelope);
+        if (envelope.Message.Body is StatsRequest { Round: > 0 })
+        {
+            Failures.Asks(server, envelope.To);
         }
     }
 
@@ -150,6 +166,10 @@ internal sealed class TrueAnswers : IChecker
         if (envelope.Message.Kind == ServerMessageKind.ForwardReply)
         {
             _received.Add(((ForwardedReply)envelope.Message.Body!).Reply);
+        }
+        else if (envelope.Message.Kind == ServerMessageKind.StatsReply)
+        {
+            _members.Hear(server, envelope, (StatsReply)envelope.Message.Body!);
         }
         else if (envelope.Message.Kind == ServerMessageKind.Forward && envelope.Message.Body is ForwardedRequest forwarded
             && !_forwarded[server.Number].Contains((forwarded.Command, forwarded.Term))
@@ -236,7 +256,8 @@ internal sealed class TrueAnswers : IChecker
         RaftStatus now = taken.Status;
         return error.Kind switch
         {
-            ServerErrorKind.NoLeader => taken.IsLate,
+            ServerErrorKind.NoLeader => taken.IsLate
+                && (taken.Request is not GetAutopilotExplanationRequest || _members.NamesSilentVoters(taken, error.Text)),
             ServerErrorKind.NotReady => taken.IsLate && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => taken.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
 

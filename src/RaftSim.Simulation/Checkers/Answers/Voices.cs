@@ -10,6 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class Voices
 {
     private readonly Lookup<DiskId, List<Voice>> _byDisk = new();
+    private readonly Lookup<ServerId, Voice> _first = new();
     private readonly List<Voice> _all = [];
 
     /// <summary>The last term that the server was seen to lead, and since when.</summary>
@@ -19,6 +20,13 @@ internal sealed class Voices
     {
         Voice voice = Find(envelope);
         voice.HeardAt = now;
+        if (envelope.Message.Kind == ServerMessageKind.Announcement && envelope.Message.Body is Announcement said)
+        {
+            bool counts = node.IsStarted && !node.Cluster.IsNone && (said.IsEmpty || envelope.Cluster == node.Cluster)
+                && said.NotAt.IsNone && envelope.From != node.Id;
+            voice.Announced = counts ? new(new(envelope.FromAddress, envelope.From, envelope.FromDisk), said, now) : null;
+        }
+
         RaftMessageKind? kind = envelope.Message.Kind == ServerMessageKind.Raft ? envelope.Message.Raft.Kind : null;
         if (kind is not (RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply) || !node.IsStarted
             || envelope.ToDisk != node.Disk || envelope.Cluster != node.Cluster)
@@ -36,9 +44,18 @@ internal sealed class Voices
     /// <summary>Returns whether a process with an id was heard at an address.</summary>
     public bool IsHeardAt(ServerId id, ServerAddress address) => _all.Exists(voice => voice.Id == id && voice.Address == address);
 
-    /// <summary>Returns whether another process was heard with the id or at the address of a configured server.</summary>
-    public bool HasDouble(ConfiguredServer server) =>
-        _all.Count(voice => voice.Id == server.Id || voice.Address == server.Address) > 1;
+    /// <summary>Returns whether a process with an id was ever heard.</summary>
+    public bool HasHeard(ServerId id) => _first.Contains(id);
+
+    /// <summary>Returns whether exactly one process was heard with an id, and no other one at its address.</summary>
+    public bool IsAlone(ServerId id) => _first.TryFind(id, out Voice voice) && voice.IsAlone;
+
+    /// <summary>
+    /// Returns the last announcement of a server that <see cref="IsAlone"/>; <see langword="null"/> if it may have been ignored,
+    /// or is of this very moment.
+    /// </summary>
+    public Announced? AnnouncedBy(ServerId id, MonoTime now) =>
+        _first.TryFind(id, out Voice voice) && voice.IsAlone && voice.Announced?.At < now ? voice.Announced : null;
 
     /// <summary>
     /// Returns when a configured server last answered; <see langword="null"/> if it never did, or has used other addresses.
@@ -87,10 +104,19 @@ internal sealed class Voices
         }
 
         Voice voice = new(envelope.From, envelope.FromAddress);
+        foreach (Voice other in _all.Where(other => other.Id == voice.Id || other.Address == voice.Address))
+        {
+            other.IsAlone = voice.IsAlone = false;
+        }
+
+        _first.Add(voice.Id, voice);
         voices.Add(voice);
         _all.Add(voice);
         return voice;
     }
+
+    /// <summary>An announcement that the server cannot have ignored.</summary>
+    internal sealed record Announced(PeerIdentity Sender, Announcement Said, MonoTime At);
 
     private readonly record struct Answer(MonoTime At, Term Term, LogIndex AddedAt);
 
@@ -101,6 +127,11 @@ internal sealed class Voices
         public ServerAddress Address => address;
 
         public MonoTime HeardAt { get; set; }
+
+        public Announced? Announced { get; set; }
+
+        /// <summary>Whether no other process was heard with its id or at its address.</summary>
+        public bool IsAlone { get; set; } = true;
 
         public Answer? Answer { get; set; }
 
