@@ -125,16 +125,16 @@ public sealed class LogReader
     private void ReadSegment(long read)
     {
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _length);
-        ulong first = _chain.Replay.NextOrdinal;
         FileId file = _chain.File;
         bool isGood = _chain.AcceptSegment(
-            bytes, read, out _, out SegmentEnd end, offset => _places.Add(file, offset, _chain.Replay));
+            bytes, read, out SegmentHeader header, out SegmentEnd end, offset => _places.Add(file, offset, _chain.Replay));
         if (!isGood)
         {
             End(_chain.Damage);
             return;
         }
 
+        ulong first = header.FirstOrdinal;
         ulong frames = _chain.Replay.NextOrdinal - first + (end.Continued ? 1u : 0);
         int behind = end.Offset + (end.Continued ? LogFormat.FrameHeaderBytes : 0);
         int rest = bytes[behind..].LastIndexOfAnyExcept((byte)0) + 1;
