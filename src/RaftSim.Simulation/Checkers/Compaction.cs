@@ -85,6 +85,25 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
         }
     }
 
+    /// <summary>
+    /// Called after an operation of a server's disk. A segment that goes too early does harm only if the server restarts before
+    /// its next snapshot, so the deletion itself is checked.
+    /// </summary>
+    public void Operated(SimServer server, in DiskOp op)
+    {
+        if (op.Kind != DiskOpKind.Delete || !IsSegment(op.File) || server.Doom != PendingDiskLoss.None
+            || server.Node?.Raft is not { } raft)
+        {
+            return;
+        }
+
+        LogIndex start = raft.Status.LogStart.Index;
+        if (!HasLogAfter(server.Disk, start))
+        {
+            Fail(server, $"deleted {op.File}, although its log starts after {start} and no other segment does");
+        }
+    }
+
     /// <summary>Runs a calm world until no server has more than it needs. Fails the world if that takes too long.</summary>
     public void Finish()
     {
@@ -101,6 +120,11 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
             world.RunFor(_lookEvery);
         }
     }
+
+    private static bool IsSegment(FileId file) => file.Name.EndsWith(".seg", StringComparison.Ordinal);
+
+    private static bool HasLogAfter(SimDisk disk, LogIndex start) =>
+        disk.Files.Any(file => IsSegment(file) && StoredFormat.IndexBefore(disk.ReadAll(file)) <= start);
 
     private static long PayloadOf(SimServer server, LogIndex after, LogIndex through)
     {
@@ -127,7 +151,7 @@ internal sealed class Compaction(SimWorld world) : IFinalCheck
 
         FileId[] snapshots =
             [.. server.Disk.Files.Where(static file => file.Name.StartsWith("snapshot", StringComparison.Ordinal))];
-        FileId[] segments = [.. server.Disk.Files.Where(static file => file.Name.EndsWith(".seg", StringComparison.Ordinal))];
+        FileId[] segments = [.. server.Disk.Files.Where(IsSegment)];
         bool isCovered = segments.Length > 1
             && LogFormat.ReadSegmentHeader(server.Disk.ReadAll(segments[1]), out SegmentHeader second) is null
             && second.Before.Last.Index < _folders[server.Number].StartBefore;

@@ -36,20 +36,19 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
     {
-        Follower follower = _followers[server];
-        if (follower.Incarnation == 0)
-        {
-            return;
-        }
-
-        MonoTime at = clock(server);
-        RequireBegun(server, follower, at);
-        follower.SteppedAt = at;
-
         // Each of these messages restarts the wait, even if the server does not accept the leader or grant its vote.
         bool isCall = envelope.Message.Kind == ServerMessageKind.Raft && envelope.Message.Raft.Kind is RaftMessageKind.Append
             or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot or RaftMessageKind.Vote or RaftMessageKind.TimeoutNow;
-        follower.QuietSince = isCall ? at : follower.QuietSince;
+        NoteStep(server, isCall);
+    }
+
+    // A server that is cut off shows its steps only by its announcements.
+    void IChecker.Sent(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Kind == ServerMessageKind.Announcement)
+        {
+            NoteStep(server, isCall: false);
+        }
     }
 
     /// <inheritdoc/>
@@ -81,6 +80,17 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         follower.Kept = observation.Kept;
         follower.Disk = observation.Disk;
         follower.SteppedAt = at;
+    }
+
+    private void NoteStep(int server, bool isCall)
+    {
+        Follower follower = _followers[server];
+        if (follower.Incarnation != 0)
+        {
+            MonoTime at = clock(server);
+            RequireBegun(server, follower, at);
+            (follower.SteppedAt, follower.QuietSince) = (at, isCall ? at : follower.QuietSince);
+        }
     }
 
     // Returns whether the latest configuration directly follows the one observed before. If another one came between

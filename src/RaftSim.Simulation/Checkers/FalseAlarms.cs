@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -15,6 +16,9 @@ internal sealed class FalseAlarms(SimWorld world)
     // The contact threshold must be at least this many heartbeat intervals. With a lower one, a healthy server may seem
     // late.
     private const int UsualContacts = 3;
+
+    // With a lower limit, the first entries of a new leader may be enough to make a server seem behind.
+    private const ulong UsualTrail = 100;
     private static readonly Duration _bound = Duration.Seconds(10);
 
     /// <summary>Whether leadership was moved in a healthy cluster.</summary>
@@ -30,9 +34,18 @@ internal sealed class FalseAlarms(SimWorld world)
 
         int old = world.Leader!.Value;
         Term term = world.Status(old).Term;
+
+        // The first entry reaches one server a little later than autopilot's first question.
+        Verdict late = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
+        Func<int, int, Envelope, Verdict>? rule = world.Network.Rule;
+        world.Network.Rule ??= (_, to, envelope) =>
+            to == old && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Append }
+                ? late
+                : Verdict.Keep;
         SimRequest transfer = world.Request(old, new TransferLeadershipRequest(null, null));
         AutopilotState? first = null;
         bool isMoved = world.RunUntil(() => transfer.Reply is ErrorReply || (first = FirstAfter(term)) is not null, _bound);
+        world.Network.Rule = rule;
         if (isMoved && first is not null)
         {
             HasJudged = true;
@@ -45,7 +58,7 @@ internal sealed class FalseAlarms(SimWorld world)
     }
 
     private bool IsHealthy() => world.Leader is int leader && world.Node(leader).AutopilotState is { Healthy: true }
-        && world.Node(leader).State.Autopilot is { } settings
+        && world.Node(leader).State.Autopilot is { MaxTrailingLogs: >= UsualTrail } settings
         && settings.LastContactThreshold >= world.Servers[leader].Options.HeartbeatInterval * UsualContacts;
 
     private AutopilotState? FirstAfter(Term term) =>

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -13,11 +14,27 @@ internal sealed class Promptness(SimWorld world) : IFinalCheck
     // heartbeat, this one waits for almost a whole interval.
     private const int Tries = 30;
 
+    // Among more servers, there may be no moment without a message.
+    private const int QuietServersMax = 15;
+
+    // The latest term whose leader has begun a transfer.
+    private Term _transferredIn;
+
     /// <inheritdoc/>
     public string Name => "promptness";
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if ((observation.Changes & RaftChanges.Transfer) != RaftChanges.None && !observation.Now.TransferTarget.IsNone
+            && observation.Now.Term > _transferredIn)
+        {
+            _transferredIn = observation.Now.Term;
+        }
+    }
 
     /// <summary>Writes and reads through every server of a world that has recovered.</summary>
     public void Finish()
@@ -31,13 +48,46 @@ internal sealed class Promptness(SimWorld world) : IFinalCheck
             Require(server, "command", bound, number => new ProposeRequest(number));
             Require(server, "query", bound, number => new QueryRequest(number, Stale: false));
         }
+
+        if (usual < bound && world is { IsTally: true, ServerCount: <= QuietServersMax, Leader: int leader }
+            && world.At(leader).Options.ReadLease)
+        {
+            RequireLease(world.At(leader));
+        }
     }
+
+    // A leader with a lease asks no other server. It has none if it has tried to hand over in its term.
+    private void RequireLease(SimServer leader)
+    {
+        Term term = leader.Status.Term;
+        for (int tries = 0; tries < Tries; tries++)
+        {
+            if (world.Leader != leader.Number || leader.Status.Term != term || _transferredIn >= term)
+            {
+                return;
+            }
+
+            long delivered = world.Network.Delivered;
+            SimRequest request = world.Call(leader.Number, new QueryRequest(NextNumber(), Stale: false));
+            world.RunUntil(() => request.IsOver, leader.Options.RequestTimeout);
+            if (request.Reply is not QueryReply || world.Network.Delivered == delivered)
+            {
+                return;
+            }
+
+            world.RunFor(leader.Options.HeartbeatInterval / 3);
+        }
+
+        world.Fail(Name, $"in a calm cluster with leases, server {leader.Number} asked the others for {Tries} queries in a row");
+    }
+
+    private byte[] NextNumber() => Encoding.UTF8.GetBytes($"prompt {world.Requests.Count}");
 
     private void Require(SimServer server, string what, Duration bound, Func<byte[], ServerRequest> make)
     {
         for (int tries = 0; tries < Tries; tries++)
         {
-            SimRequest request = world.Call(server.Number, make(Encoding.UTF8.GetBytes($"prompt {world.Requests.Count}")));
+            SimRequest request = world.Call(server.Number, make(NextNumber()));
             if (!world.RunUntil(() => request.IsOver, server.Options.RequestTimeout) || request.Reply is null or ErrorReply)
             {
                 return;

@@ -92,7 +92,7 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
             (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
             && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
 
-    // Returns what was done; null for nothing. The frames of the last segment are left alone, because damage there may look like
+    // Returns what was done; null for nothing. The end of the last segment is left alone, because damage there may look like
     // a torn write. A folder that loses its only file looks like a new one.
     private static string? Spoil(SortedDictionary<FileId, byte[]> files, SortedDictionary<FileId, byte[]> foreign, Prng random)
     {
@@ -100,7 +100,7 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
         FileId name = Pick(names, random);
         byte[] bytes = files[name];
         bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
-        int exposed = isLast ? LogFormat.SegmentHeaderBytes : bytes.Length;
+        int exposed = isLast ? StoredFormat.ProvenLength(bytes) : bytes.Length;
         int span = Math.Min(random.Below(2) == 0 ? HeadBytes : exposed, bytes.Length);
         int at = (int)random.Below((ulong)span);
         switch (random.Below(5))

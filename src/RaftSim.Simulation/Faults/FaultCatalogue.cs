@@ -7,7 +7,8 @@ internal static class FaultCatalogue
         [
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CopyFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
-            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. MeetingFaults.All, .. Lasting,
+            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. MeetingFaults.All,
+            .. TightSpots.All, .. Lasting,
         ]);
 
     // These kinds have no strikes. They affect messages or clocks until the world is at peace.

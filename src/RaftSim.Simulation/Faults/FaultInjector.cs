@@ -1,3 +1,4 @@
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
@@ -199,6 +200,16 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
 
         Arrivals.Remember(seen);
+    }
+
+    /// <summary>Shows a message to those that may deliver it again.</summary>
+    public void Sent(int from, in Envelope envelope)
+    {
+        Answers?.Keep(from, envelope);
+        foreach (ILookout lookout in _lookouts)
+        {
+            lookout.Sent(from, envelope);
+        }
     }
 
     /// <summary>Notifies the lookouts that a server has started, so that they may strike.</summary>

@@ -221,4 +221,7 @@ public enum FaultKind : byte
 
     /// <summary>Servers of other clusters, and servers with wrong settings, meet a cluster in a world of its own.</summary>
     Strangers,
+
+    /// <summary>The cluster is held in a state that is usually brief, such as a new leader that cannot commit.</summary>
+    TightSpot,
 }

@@ -6,6 +6,7 @@ namespace RaftSim.Simulation;
 public sealed record FaultPlan
 {
     private const int AmbushPerMille = 400;
+    private const int TightSpotPerMille = 500;
     private const int OperatorPerMille = 300;
     private const int PolicyPerMille = 500;
 
@@ -74,6 +75,7 @@ public sealed record FaultPlan
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, kind switch
             {
                 FaultKind.Ambush => AmbushPerMille,
+                FaultKind.TightSpot => TightSpotPerMille,
                 FaultKind.Tokens or FaultKind.Save or FaultKind.Restore or FaultKind.Recovery or FaultKind.OldRelease
                     or FaultKind.Upgrade => OperatorPerMille,
                 _ => IsAboutPolicy(kind) ? PolicyPerMille : perMille,

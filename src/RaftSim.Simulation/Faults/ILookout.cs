@@ -1,3 +1,4 @@
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
@@ -10,6 +11,9 @@ internal interface ILookout
 
     /// <summary>Called after a server has started, before it reads its disk.</summary>
     void Started(int server) { }
+
+    /// <summary>Called when a server sends a message.</summary>
+    void Sent(int from, in Envelope envelope) { }
 
     /// <summary>Repeatedly causes situations that would otherwise be rare.</summary>
     void Provoke() { }

@@ -19,6 +19,7 @@ internal static class DrawnServices
             | Drawn(ServiceKey.Checksum, 500, TallyFeatures.Checksum)
             | Drawn(ServiceKey.Validation, 250, TallyFeatures.Validation)
             | Drawn(ServiceKey.SlowQueries, 250, TallyFeatures.SlowQueries)
+            | Drawn(ServiceKey.WholeItems, 300, TallyFeatures.WholeItems)
             | Drawn(ServiceKey.FatalCommand, 300, TallyFeatures.FatalCommand);
         Duration? syncDelay = (options.StateMachine() as DiskTallyMachine)?.SyncDelay;
         return options with
@@ -72,5 +73,6 @@ internal static class DrawnServices
         public const ushort FloodDrill = 9;
         public const ushort FloodsBytes = 10;
         public const ushort DivergenceDrill = 11;
+        public const ushort WholeItems = 20;
     }
 }

@@ -80,6 +80,7 @@ public sealed partial class SimWorld
         if (!IsCopy(server.Number))
         {
             _states.Operated(server.Number, op.Kind, op.File);
+            _compaction?.Operated(server, op);
         }
 
         DiskSteps?.Invoke(new(server.Number, server.DiskOperations, op, hadUnsynced, server.Disk.HasUnsynced));

@@ -11,6 +11,7 @@ public sealed partial class SimWorld
 {
     private Reconnections? _reconnections;
     private Announcements? _announcements;
+    private Compaction? _compaction;
     private Liveness? _liveness;
     private LivenessUnderFaults? _livenessBefore;
     private bool _hasComparedStates;
@@ -54,7 +55,7 @@ public sealed partial class SimWorld
             check(from, envelope);
         }
 
-        _injector?.Answers?.Keep(from, envelope);
+        _injector?.Sent(from, envelope);
     }
 
     private void NoteContacts(SimServer server, ReadOnlySpan<ServerInput> inputs)
@@ -181,7 +182,7 @@ public sealed partial class SimWorld
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
         new ReadsConfirmed(this), new LeadersResign(ClockOf, TimeoutOf),
-        new Promptness(this), new Compaction(this), new Damage.DamageDrill(this),
+        new Promptness(this), _compaction = new Compaction(this), new StoredFormat(this), new Damage.DamageDrill(this),
         _reconnections = new Reconnections(this), .. StartJobs(), .. StartJudges(), .. CheckersOfEachServer(),
         .. Options.OldRelease is { } old ? [new OldReleases(this, old.Level)] : Array.Empty<IChecker>(),
         .. Options.Checkers.Select(checker => new UserCheckerGuard(checker)), _states, _times,

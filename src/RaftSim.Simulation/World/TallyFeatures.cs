@@ -23,4 +23,7 @@ internal enum TallyFeatures
 
     /// <summary>It throws at <see cref="TallyServices.FatalCommand"/>.</summary>
     FatalCommand = 1 << 5,
+
+    /// <summary>It writes only whole items into a buffer for its snapshot.</summary>
+    WholeItems = 1 << 6,
 }

@@ -13,6 +13,9 @@ public sealed class TallyMachine : IStateMachine
 {
     internal const int StateBytes = 512;
 
+    // More than the smallest chunk of a snapshot.
+    private const int ItemBytes = 100;
+
     /// <summary>The number of commands that were applied.</summary>
     public ulong Count { get; private set; }
 
@@ -74,7 +77,7 @@ public sealed class TallyMachine : IStateMachine
             BinaryPrimitives.WriteUInt64LittleEndian(state.AsSpan(i + sizeof(ulong)), Hash);
         }
 
-        return new Source([.. Services.Save(), .. state]);
+        return new Source([.. Services.Save(), .. state], Services.Has(TallyFeatures.WholeItems) ? ItemBytes : 1);
     }
 
     /// <inheritdoc/>
@@ -88,13 +91,13 @@ public sealed class TallyMachine : IStateMachine
         result.Advance(2 * sizeof(ulong));
     }
 
-    private sealed class Source(byte[] state) : ISnapshotSource
+    private sealed class Source(byte[] state, int itemBytes) : ISnapshotSource
     {
         private int _at;
 
         public int Read(Span<byte> buffer)
         {
-            int length = Math.Min(buffer.Length, state.Length - _at);
+            int length = state.Length - _at <= buffer.Length ? state.Length - _at : buffer.Length / itemBytes * itemBytes;
             state.AsSpan(_at, length).CopyTo(buffer);
             _at += length;
             return length;

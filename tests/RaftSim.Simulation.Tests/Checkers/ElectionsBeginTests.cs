@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using static RaftSim.Simulation.Tests.Checkers.Forge;
 
@@ -32,6 +33,25 @@ public sealed class ElectionsBeginTests
             "server 0 has not heard from a leader for 2s by its clock, and is a voter in term 3",
             Caught(_checker, () => Hear(RaftMessageKind.PreVote)),
             StringComparison.Ordinal);
+    }
+
+    // Goal: a voter that receives nothing is detected, too, because its announcements show its steps.
+    [Fact]
+    public void A_voter_that_is_cut_off_and_keeps_waiting_is_detected()
+    {
+        Envelope announcement = default(Envelope) with
+        {
+            Message = ServerMessage.Of(new Announcement
+            {
+                Name = "s0", Region = "global", Version = "0.1.0", RaftProtocol = 3, IsEmpty = false, PeerListHash = 0,
+            }),
+        };
+        IChecker checker = _checker;
+        Say(term: 3, configuration: Members([0, 1, 2]));
+        Pass(2_000);
+        checker.Sent(0, announcement);
+        Pass(1);
+        Assert.Contains("does not start", Caught(checker, () => checker.Sent(0, announcement)), StringComparison.Ordinal);
     }
 
     // Goal: the waiting time starts again with a message from a leader, a request for a vote, or a change of its own

@@ -89,6 +89,7 @@ public sealed class EveryCheckerTests
         ["state-on-disk"] = typeof(StateOnDiskTests),
         ["status-answers"] = typeof(FalseAnswerTests),
         ["steps-in-order"] = typeof(PolicyActsTests),
+        ["stored-format"] = typeof(FolderCheckerTests),
         ["time-passes"] = typeof(PlantedDefectTests),
         ["token-checks"] = typeof(RecordCheckerTests),
         ["tolerance-kept"] = typeof(PolicyActsTests),

@@ -51,6 +51,61 @@ public sealed class FolderCheckerTests
         Assert.Equal("the server starts without all that it had", drill.Judge(whole, earlier));
     }
 
+    // Goal: a deletion is detected if no segment that is left begins where the log does. Here their headers are forged.
+    [Fact]
+    public void A_segment_that_is_deleted_too_early_is_detected()
+    {
+        Write(60);
+        Compaction checker = new(_world);
+        DiskOp deletion = new(0, DiskOpKind.Delete, LogFormat.NameOf(1));
+        checker.Operated(Server, deletion);
+
+        Array.ForEach(FilesWith(".seg"), segment => Server.Disk.FlipBit(segment, offset: 84, bit: 0));
+        Assert.Equal("compaction", Assert.Throws<ViolationException>(() => checker.Operated(Server, deletion)).Checker);
+    }
+
+    // Goal: a header, a frame or a chunk that does not have the documented format is detected.
+    [Theory]
+    [InlineData(".seg", 12, "has a wrong header")]
+    [InlineData(".seg", 1_028, "cannot be read")]
+    [InlineData(".snap", 12, "is no snapshot")]
+    [InlineData(".snap", 516, "is no snapshot")]
+    public void Another_format_is_detected(string suffix, int offset, string why)
+    {
+        Write(39);
+        StoredFormat checker = new(_world);
+        checker.Finish();
+
+        Server.Disk.FlipBit(FilesWith(suffix)[0], offset, bit: 0);
+        Violation found = Assert.Throws<SimulationFailedException>(checker.Finish).Result!.Violation!;
+        Assert.Equal("stored-format", found.Checker);
+        Assert.Contains(why, found.Explanation, StringComparison.Ordinal);
+    }
+
+    // Goal: the tool does not count the frames of deleted segments as those of the first one that is left.
+    [Fact]
+    public void The_first_segment_of_a_compacted_log_is_shown_with_its_own_frames()
+    {
+        Write(100);
+        LogSegment first = FolderContent.Of(Server).Inspect().Segments[0];
+        Assert.NotEqual(LogFormat.NameOf(1), first.File);
+        Assert.True(first.FirstOrdinal > 1);
+        Assert.InRange(first.Frames, 1UL, (ulong)(first.Bytes / LogFormat.FrameHeaderBytes));
+    }
+
+    // Goal: a mark that is late is detected. The checker sees a shorter interval than the running server has.
+    [Fact]
+    public void A_missing_mark_is_detected()
+    {
+        Write(3);
+        Server.Options = Server.Options with { AnnounceInterval = Duration.Milliseconds(1) };
+        Violation found = Assert.Throws<SimulationFailedException>(new StoredFormat(_world).Finish).Result!.Violation!;
+        Assert.Contains("no mark", found.Explanation, StringComparison.Ordinal);
+    }
+
+    private FileId[] FilesWith(string suffix) =>
+        [.. Server.Disk.Files.Where(file => file.Name.EndsWith(suffix, StringComparison.Ordinal))];
+
     private void Write(int commands)
     {
         _world.RunFor(Duration.Seconds(3));

@@ -65,6 +65,17 @@ public sealed class LeaderDutiesTests
         Assert.Equal("promptness", Assert.Throws<SimulationFailedException>(checker.Finish).Result!.Violation!.Checker);
     }
 
+    // Goal: a leader that never reads by its lease is detected. The checker sees leases, which the running server does not have.
+    [Fact]
+    public void A_lease_that_is_never_used_is_detected()
+    {
+        SimWorld world = Led();
+        SimServer leader = world.At(world.Leader!.Value);
+        leader.Options = leader.Options with { ReadLease = true };
+        Violation found = Assert.Throws<SimulationFailedException>(new Promptness(world).Finish).Result!.Violation!;
+        Assert.Contains("asked the others", found.Explanation, StringComparison.Ordinal);
+    }
+
     private static SimWorld Led()
     {
         SimWorld world = new(seed: 3, servers: 3);
