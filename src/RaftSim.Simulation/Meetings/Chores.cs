@@ -30,6 +30,8 @@ internal sealed class Chores(MeetingPlace place)
         ("a session gets long answers", static chores => chores.FillSession()),
         ("the program gains its state machine", static chores => chores.GainMachine()),
         ("an operator restores a state", static chores => chores.Rewind()),
+        ("a command stops only one server", static chores => chores.FailAlone()),
+        ("requests or their replies are lost", static chores => chores.LoseMessages()),
     ];
 
     private int Member => place.AnyOf(_members);
@@ -57,6 +59,25 @@ internal sealed class Chores(MeetingPlace place)
             "new settings are not reported once");
         Restart();
         place.Require(place.CountEvents(_follower, ServerEventKind.AutopilotConfigChanged) == 0, "old settings are reported");
+    }
+
+    // A follower repeats what is safe to repeat, after a second and at its next check.
+    private void LoseMessages()
+    {
+        LogIndex session = place.Ask<SessionReply>(Leader, new OpenSessionRequest(Duration.Seconds(60))).Session;
+        ServerMessageKind lost = place.Random.Chance(1, 2) ? ServerMessageKind.Forward : ServerMessageKind.ForwardReply;
+        _world.Network.Rule = (_, _, sent) => sent.Message.Kind == lost ? Verdict.Drop : Verdict.Keep;
+        ServerRequest[] requests =
+        [
+            new GetRaftConfigurationRequest(Stale: false), new QueryRequest(default), new KeepSessionRequest(session),
+            MeetingPlace.Note("once") with { Session = new SessionNumber(session, 1, 1) },
+        ];
+        SimRequest[] asked = [.. requests.Select(request => _world.Request(_follower, request))];
+        _world.RunFor(MeetingPlace.Soon);
+        _world.Network.Rule = null;
+        place.Await(() => Array.TrueForAll(asked, static one => one.Reply is not (null or ErrorReply)),
+            Duration.Milliseconds(1_500), "a request that is safe to repeat does not succeed");
+        RequireNotes(1);
     }
 
     // The reason quotes the command, which may have several lines, be long, and have letters of two code units anywhere.
@@ -122,17 +143,68 @@ internal sealed class Chores(MeetingPlace place)
         code.IsNewInstalled = false;
         Restart();
         int upgraded = place.AnyOf([Leader, 3 - _follower]);
-        ErrorReply refusal = place.Ask<ErrorReply>(upgraded, MeetingPlace.Note("too soon"));
-        place.Require(refusal is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandRefused }
-            && refusal.Text.EndsWith($"this state machine: upgrade s{_follower} first", StringComparison.Ordinal),
-            $"a command beside an old member gets {refusal}");
+        if (place.Random.Chance(1, 2))
+        {
+            LetOldServerLead(upgraded);
+        }
+
+        // A copy of a refused command must not be applied when it arrives after the upgrade.
+        List<Envelope> forwarded = [];
+        LogIndex session = place.Ask<SessionReply>(upgraded, new OpenSessionRequest(Duration.Seconds(60))).Session;
+        _world.Network.Rule = (_, _, sent) =>
+        {
+            forwarded.AddRange(sent.Message.Kind == ServerMessageKind.Forward ? [sent] : []);
+            return Verdict.Keep;
+        };
+        RequireTooSoon(upgraded, MeetingPlace.Note("too soon") with { Session = new SessionNumber(session, 1, 1) });
+        _world.Network.Rule = null;
         place.Require(NotesMachine.CountIn(place.Ask<QueryReply>(upgraded, new QueryRequest(default))) == 0, "a note was kept");
         place.Require(Restore(Save(upgraded)), "an old member prevents the restore of a state without a state machine");
 
         code.IsNewInstalled = true;
         Restart(static options => options with { SnapshotEntries = 1 });
+        forwarded.ForEach(copy => _world.Network.Transport(upgraded).TrySend(copy));
         place.Ask<CommandReply>(Member, MeetingPlace.Note("first"));
         place.Idle();
+        Restart();
+        RequireNotes(1);
+    }
+
+    // Upgraded servers send it no command. One that it accepts itself is ignored by all, with a warning.
+    private void LetOldServerLead(int upgraded)
+    {
+        Transfer(Leader, _follower);
+        RequireTooSoon(upgraded, MeetingPlace.Note("too soon"));
+        place.Expect(ReasonCode.CommandRefused);
+        place.Ask<CommandReply>(_follower, MeetingPlace.Note("ignored"));
+        place.AwaitRefusal(upgraded, EventAction.None, ReasonCode.CommandRefused, place.Interval);
+        Transfer(_follower, Leader);
+    }
+
+    // The servers announce themselves to the new leader within an interval, and it answers.
+    private void Transfer(int from, int to)
+    {
+        place.Ask<TransferLeadershipReply>(from, new TransferLeadershipRequest(_world.Status(to).Self.Value, null));
+        _world.RunFor(place.Interval + _atOnce);
+    }
+
+    private void RequireTooSoon(int server, ProposeRequest command)
+    {
+        ErrorReply refusal = place.Ask<ErrorReply>(server, command);
+        place.Require(refusal is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandRefused }
+            && refusal.Text.EndsWith($"this state machine: upgrade s{_follower} first", StringComparison.Ordinal),
+            $"a command beside an old member gets {refusal}");
+    }
+
+    // The world restarts the server with the setting that its error names. It must not skip what the others have applied.
+    private void FailAlone()
+    {
+        SimServer failing = _world.At(_follower);
+        int incarnation = failing.Incarnation;
+        ((NotesMachine)_world.StateMachine(_follower)).IsBroken = failing.MustFail = true;
+        place.Ask<CommandReply>(Leader, new ProposeRequest(NotesMachine.Fatal));
+        place.Await(() => failing.Incarnation > incarnation && !failing.IsUp, place.Interval, "a server with a skip runs on");
+        failing.MustFail = false;
         Restart();
         RequireNotes(1);
     }
@@ -170,15 +242,17 @@ internal sealed class Chores(MeetingPlace place)
 
     private SavedPartReply Save(int server) => place.Ask<SavedPartReply>(server, new SaveSnapshotRequest(Stale: false));
 
-    // Returns whether the state was committed. A careless operator goes on after a refusal.
+    // Returns whether the state was committed. A careless operator goes on after a refusal, and must get the same one.
     private bool Restore(SavedPartReply saved)
     {
         LogIndex name = place.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(
             new(RestoreVerb.Begin) { Bytes = saved.Content.Length }, Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
         place.Ask<ServerReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, name, 0), saved.Content));
-        place.Ask<ServerReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, name, 1)));
+        ServerReply check = place.Ask<ServerReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, name, 1)));
         RestoreStep commit = new(RestoreVerb.Commit, name, 1) { SavedIndex = saved.Last.Index };
-        return place.Ask<ServerReply>(Leader, new RestoreSnapshotRequest(commit)) is CommandReply;
+        ServerReply end = place.Ask<ServerReply>(Leader, new RestoreSnapshotRequest(commit));
+        place.Require(check as ErrorReply == end as ErrorReply, $"the check of a state ends with {check}, its commit with {end}");
+        return end is CommandReply;
     }
 
     private void Restart(Func<ServerOptions, ServerOptions>? change = null)

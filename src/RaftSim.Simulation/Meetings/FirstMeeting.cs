@@ -62,7 +62,6 @@ internal sealed class FirstMeeting(MeetingPlace place, int[] founders)
     {
         place.World.Wipe(server);
         place.Start(server, founders);
-        place.Idle();
     }
 
     private void Listen(int server)

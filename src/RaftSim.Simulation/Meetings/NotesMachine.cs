@@ -19,6 +19,12 @@ internal sealed class NotesMachine : SimpleStateMachine
 
     private List<string> _notes = [];
 
+    /// <summary>The command at which an instance that <see cref="IsBroken"/> throws.</summary>
+    public static ReadOnlyMemory<byte> Fatal { get; } = "fatal"u8.ToArray();
+
+    /// <summary>Whether this one instance throws at every command, as if it lacked memory.</summary>
+    public bool IsBroken { get; set; }
+
     /// <inheritdoc/>
     public override int CodeVersion => 1;
 
@@ -43,7 +49,7 @@ internal sealed class NotesMachine : SimpleStateMachine
     /// <inheritdoc/>
     public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
-        _notes.Add(Encoding.UTF8.GetString(entry.Payload.Span));
+        _notes.Add(IsBroken ? throw new InvalidOperationException("broken") : Encoding.UTF8.GetString(entry.Payload.Span));
         entry.Publish(entry.Payload.Span);
         Query(default, result);
         if (_notes[^1].StartsWith(Long, StringComparison.Ordinal))

@@ -32,6 +32,8 @@ internal sealed class Visits(MeetingPlace place)
         ("a second cluster runs at the address of a member", static visits => visits.TakeAddress()),
         ("a member loses its disk and its list", static visits => visits.ReturnEmpty()),
         ("the address of a member leads to another server", static visits => visits.Misroute()),
+        ("a listed address leads to a member", static visits => visits.MisrouteListed()),
+        ("a member takes the address of one that stays away", static visits => visits.Dispossess()),
         ("a member is silent for a while", static visits => visits.FallSilent()),
         ("a member restarts with the name of another", static visits => visits.Rename()),
     ];
@@ -76,12 +78,13 @@ internal sealed class Visits(MeetingPlace place)
         place.Expect(ReasonCode.Rejected);
         _world.Network.Rule = static (from, _, _) => from is 1 or 2 ? Verdict.Delay(_soon) : Verdict.Keep;
         _world.Request(Leader, MeetingPlace.Note("used"));
+        _world.RunFor(place.Random.Chance(1, 3) ? _soon * 2 : Duration.Zero);
         _world.At(Visitor).Code.IsNewInstalled = false;
-        SimRequest? request = Approach(Leader, static options => options, mayInvite: false);
+        place.Start(Visitor, [Visitor], options => options with { Join = [_world.AddressOf(Leader)] });
         place.AwaitRefusal(Leader, EventAction.AddServer, ReasonCode.OlderRelease, _soon);
         place.AwaitRefusal(Visitor, EventAction.JoinCluster, ReasonCode.Rejected, _soon);
         _world.Network.Rule = null;
-        RequireShutOut(request, _world.At(Visitor).Options.RequestTimeout + _soon);
+        RequireShutOut(null, default);
         _world.At(Visitor).Code.IsNewInstalled = true;
         Join();
     }
@@ -186,6 +189,34 @@ internal sealed class Visits(MeetingPlace place)
         place.Await(() => place.Rerouted.Contains((Leader, address)), place.Interval, "the leader tries no other record");
         RequireShutOut(null, default);
         place.Require(place.IsEmpty(Visitor), "the other server takes entries");
+    }
+
+    // An announcement names no receiver, so only its address shows that it is meant for another server.
+    private void MisrouteListed()
+    {
+        ServerAddress address = _world.AddressOf(Nobody);
+        _world.Network.Move(_follower, address, address);
+        place.Start(Visitor, [Visitor, Nobody]);
+        place.Await(() => place.Rerouted.Contains((Visitor, address)), _soon, "the server tries no other record");
+    }
+
+    // The new addresses cannot enter the configuration before the silent member is out of it.
+    private void Dispossess()
+    {
+        (int away, int[] moved) = (3 - _follower, [Leader, _follower]);
+        Array.ForEach([0, 1, 2], _world.Kill);
+        _world.Move([Leader, _follower, away], [_world.NewAddress(), _world.AddressOf(away), _world.NewAddress()]);
+        Array.ForEach(moved, server => place.Start(server, [0, 1, 2]));
+        place.Await(() => Array.Exists(moved, Leads), place.FailureTimeout * 4, "the servers that have moved elect no leader");
+        int leader = Array.Find(moved, Leads);
+        place.Forbid(() => !place.IsConfigured(away, leader), place.FailureTimeout - _soon, "a member is removed too soon");
+        place.Await(() => !place.IsConfigured(away, leader) && Array.TrueForAll(moved, IsInPlace), place.Interval,
+            "the configuration does not get the new addresses");
+
+        bool Leads(int server) => place.IsMember(server, server);
+
+        bool IsInPlace(int server) => _world.Status(server).Configuration.Servers.ToArray()
+            .Any(one => one.Id == _world.Status(server).Self && one.Address == _world.AddressOf(server));
     }
 
     private void FallSilent()

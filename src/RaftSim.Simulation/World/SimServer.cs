@@ -195,6 +195,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>Called when the server has shut down in an orderly way.</summary>
     public Action? Stopped { get; set; }
 
+    /// <summary>Whether a script has given the server a setting with which it must give up.</summary>
+    public bool MustFail { get; set; }
+
     /// <summary>Why the server gave up in the current step, if it did.</summary>
     public string? Failure { get; set; }
 

@@ -49,6 +49,7 @@ public sealed partial class SimWorld
             HasSeveralClusters = true,
             StateMachine = static () => new NoStateMachine(),
             UpgradedStateMachine = static () => new NotesMachine(),
+            FatalCommand = NotesMachine.Fatal,
             CheckersOf = _ => [judge],
         });
         Array.ForEach(world._servers, server => world.Wipe(server.Number));

@@ -270,7 +270,7 @@ public sealed partial class SimWorld
         }
 
         // It is also right on a full disk, where a server cannot begin anything.
-        bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None;
+        bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None || server.MustFail;
         if (Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)
         {
             throw new ViolationException("no-fatal", $"server {server.Number} stopped with an error: {reason}");

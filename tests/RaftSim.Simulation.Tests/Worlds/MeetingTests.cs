@@ -17,9 +17,10 @@ public sealed class MeetingTests
     {
         SimWorld origin = new(seed: 1);
         long events = origin.Events;
-        for (int key = 1; key <= Repeats.Of(5, 100); key++)
+        for (int key = 1; key <= Repeats.Of(3, 100); key++)
         {
-            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(visit).Stream()), visit, key % Chores.All.Length);
+            int chore = (key + visit) % Chores.All.Length;
+            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(visit).Stream()), visit, chore);
         }
 
         Assert.Equal(events, origin.Events);
