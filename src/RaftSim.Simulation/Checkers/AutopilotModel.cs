@@ -34,6 +34,20 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     public static bool IsYoung(AutopilotState state, AutopilotConfig config, WallTime now) =>
         now - state.FirstStateTime <= config.ServerStabilizationTime;
 
+    /// <summary>Returns the members in a state, in the order of voters.</summary>
+    public static IEnumerable<Elector> MembersOf(AutopilotState state, AutopilotConfig config, WallTime now)
+    {
+        bool isYoung = IsYoung(state, config, now);
+        return HealthArithmetic.InOrder(state.Servers).Select(one =>
+            Elector.Of(one.Server.Id, TrueServer.Of(one.Server), config) with
+            {
+                Votes = Rulebook.Votes(one),
+                IsAlive = one.Server.NodeStatus == NodeStatus.Alive,
+                IsHealthy = one.Health.Healthy,
+                IsStable = isYoung || now - one.Health.StableSince >= config.ServerStabilizationTime,
+            });
+    }
+
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
@@ -116,19 +130,6 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             (_, true, false) => AutopilotAct.Demotion,
             _ => !isChange && now.TransferTarget == subject.Id ? AutopilotAct.Transfer : AutopilotAct.None,
         };
-
-    private static IEnumerable<Elector> MembersOf(AutopilotState state, AutopilotConfig config, WallTime now)
-    {
-        bool isYoung = IsYoung(state, config, now);
-        return HealthArithmetic.InOrder(state.Servers).Select(one =>
-            Elector.Of(one.Server.Id, TrueServer.Of(one.Server), config) with
-            {
-                Votes = Rulebook.Votes(one),
-                IsAlive = one.Server.NodeStatus == NodeStatus.Alive,
-                IsHealthy = one.Health.Healthy,
-                IsStable = isYoung || now - one.Health.StableSince >= config.ServerStabilizationTime,
-            });
-    }
 
     private AutopilotState? StateOf(int leader) => contacts.StateOf(leader) ?? contacts.Look(leader).State;
 

@@ -1,3 +1,4 @@
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -27,13 +28,19 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
         if (raised.Code.Action == EventAction.Contact
             || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
         {
-            _waits[server].Since = null;
+            (_waits[server].Since, _waits[server].Dead) = (null, null);
+        }
+        else if (raised.Code is { Action: EventAction.AddServer, Phase: EventPhase.Issued })
+        {
+            _waits[server].IsAdmitting = true;
         }
     }
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
+        NoteAdmission(_waits[observation.Server], observation);
+
         // A vote that is given at once was due, too.
         if (HasJudged == false && model.Step is { Act: AutopilotAct.Promotion, Views: [var view] })
         {
@@ -51,7 +58,8 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
             shown.Status.Term, shown.Status.ConfigurationIndex, AutopilotModel.IsYoung(shown.State, shown.Config, sight.Wall));
         bool isSame = due == wait.Due && era == wait.Era && ReferenceEquals(shown.Config, wait.View?.Config);
         bool isBusy = shown.Status.ConfigurationIndex > shown.Status.Commit || !shown.Status.TransferTarget.IsNone;
-        (wait.View, wait.Due, wait.Era) = (view, due, era);
+        string? dead = ReferenceEquals(shown.Config, wait.View?.Config) && !isBusy ? wait.Dead : null;
+        (wait.View, wait.Due, wait.Era, wait.Dead) = (view, due, era, null);
         if (due is null || isBusy || roundOf(shown.Server) is not { } round)
         {
             wait.Since = null;
@@ -59,12 +67,35 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
         }
 
         HasJudged = true;
+        if (dead is not null && wait.Admission == (era.Item1, era.Item2)
+            && string.Equals(dead, DueChange.DeadServer(view), StringComparison.Ordinal))
+        {
+            throw new ViolationException(
+                "dead-removed", $"the autopilot of server {shown.Server} did nothing after an admission, although {dead}");
+        }
+
         MonoTime since = (isSame ? wait.Since : null) ?? sight.Now;
         wait.Since = since;
         if (sight.Now - since > round)
         {
             throw new ViolationException(due.Checker, $"the autopilot of server {shown.Server}, leader of term "
                 + $"{shown.Status.Term}, did nothing for {(sight.Now - since).Rounded()}, although {due.Why}");
+        }
+    }
+
+    // The commit of an admission begins a round of removals, which must be over at the next state.
+    private static void NoteAdmission(Wait wait, in ServerObservation observation)
+    {
+        ref readonly RaftStatus now = ref observation.Now;
+        if (wait.IsAdmitting)
+        {
+            bool isShown = (wait.Era.Term, wait.Era.Configuration) == (now.Term, observation.Before.ConfigurationIndex);
+            (wait.IsAdmitting, wait.Admission) = (false, isShown ? (now.Term, now.ConfigurationIndex) : null);
+        }
+        else if (wait.Admission == (now.Term, now.ConfigurationIndex) && now.TransferTarget.IsNone
+            && observation.Before.Commit < now.ConfigurationIndex && now.ConfigurationIndex <= now.Commit)
+        {
+            wait.Dead = DueChange.DeadServer(wait.View!);
         }
     }
 
@@ -78,5 +109,12 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
         public (Term Term, LogIndex Configuration, bool IsYoung) Era { get; set; }
 
         public MonoTime? Since { get; set; }
+
+        public bool IsAdmitting { get; set; }
+
+        // The entry that has admitted a server, and the removal that was due when it was committed.
+        public (Term Term, LogIndex Index)? Admission { get; set; }
+
+        public string? Dead { get; set; }
     }
 }

@@ -117,7 +117,8 @@ internal sealed record DueChange(string Checker, string Why)
             : null;
     }
 
-    private static string? DeadServer(Electorate view)
+    /// <summary>Returns why a server is due to be removed; <see langword="null"/> if none is.</summary>
+    public static string? DeadServer(Electorate view)
     {
         // A round removes fewer than half of the voters, so neither of two.
         bool mayVoterGo = view.IsAboveMinQuorum && view.Voters.Length > 2

@@ -64,7 +64,10 @@ internal sealed class Electorate
         Older = Array.FindAll(Eligible, IsOlder);
         Newer = Array.FindAll(Eligible, one => !IsOlder(one));
         Zones = [.. ByZone(Eligible)];
-        Census = census.Continued(behind.Length > 0 ? $"{behind[0]} {Newest}" : null, Voters.Length);
+
+        // A voter of unknown version may keep an earlier upgrade going, and the present one then begins later.
+        bool isCertain = behind.Length > 0 && Array.TrueForAll(Voters, static one => one.IsKnown);
+        Census = census.Continued(isCertain ? $"{behind[0]} {Newest}" : null, Voters.Length);
     }
 
     public AutopilotConfig Config { get; }
@@ -124,6 +127,10 @@ internal sealed class Electorate
 
     /// <summary>Whether a zone may have two voters because votes are moving to newer servers.</summary>
     public bool AreVotesMoving => OlderVoters > 0 && MayTakeOver;
+
+    /// <summary>Whether the leader is older, and no other older server has a vote that MinQuorum lets go.</summary>
+    public bool IsLeaderNext => Leader is { IsReplica: false, IsBehind: true } && !Array.Exists(
+        Older, one => one.Votes && one != Leader && (IsAboveMinQuorum || (one.IsHealthy && Config.EnableRedundancyZones)));
 
     public bool HaveNewerMajority =>
         Newer.Count(static one => one.IsHealthyVoter) >= Rulebook.Majority(Newer.Count(static one => one.Votes));

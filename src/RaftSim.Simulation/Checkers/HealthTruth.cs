@@ -29,6 +29,9 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
+    /// <summary>Receives each new state that has passed, with the number and the status of its leader.</summary>
+    public Action<int, AutopilotState, RaftStatus>? Computed { get; set; }
+
     /// <summary>Receives each new state that has passed, unless the settings changed in the same step.</summary>
     public Action<ShownState>? Shown { get; set; }
 
@@ -218,6 +221,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         Require(server, state, status, log);
         run!.Note(state, status.Configuration, contacts.Look(server).Now);
         Hold(run, state);
+        Computed?.Invoke(server, state, status);
         if (settings.AsOf(status.Commit) is { } config && ReferenceEquals(config, settings.AsOf(_leading[server]!.Status.Commit)))
         {
             Shown?.Invoke(new(server, state, config, status, log));

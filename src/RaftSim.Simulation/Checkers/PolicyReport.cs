@@ -111,19 +111,24 @@ internal sealed class PolicyReport : IChecker
         {
             _ when view.Config.DisableUpgradeMigration => said.Status == UpgradeStatus.Disabled,
             _ when !Array.Exists(view.Members, view.IsOlder) => said.Status == UpgradeStatus.Idle,
-            UpgradeStatus.AwaitNewVoters => !view.AreEnough,
+            UpgradeStatus.AwaitNewVoters => !view.AreEnough && !MustFillUp(view),
             UpgradeStatus.Promoting =>
                 Array.Exists(view.Members, one => one.IsCandidate && VotersReplaced.WhyNotPromoted(view, one) is null)
                 && (view.MayTakeOver || view.LiveVoters < view.Census.Most),
             _ when !view.MayTakeOver || DueChange.MissingVote(view) is not null => false,
-            UpgradeStatus.Demoting => view.OlderVoters > 0,
-            UpgradeStatus.LeaderTransfer => view.Leader is { IsBehind: true },
+            UpgradeStatus.Demoting => view.OlderVoters > 0 && !view.IsLeaderNext,
+            UpgradeStatus.LeaderTransfer => view.IsLeaderNext,
             UpgradeStatus.AwaitNewServers => view.OlderVoters == 0 && !HaveAllSuccessors(view),
             UpgradeStatus.AwaitServerRemoval => view.OlderVoters == 0 && HaveAllSuccessors(view),
             _ => false,
         };
         return isRight ? null : $"says that the upgrade to {view.Newest} is at {said.Status}";
     }
+
+    // Whether a server is due a vote whatever its version, because voters are missing and the newer servers are too few.
+    private static bool MustFillUp(Electorate view) =>
+        view.Zones.Length == 0 && Math.Max(view.LiveVoters, view.ReadyNewer) < Rulebook.VotersNeeded(view.Census.Least)
+        && Array.Exists(view.Members, static one => one.IsCandidate);
 
     // Whether each older server has a ready successor in its zone, and each older read replica a healthy one.
     private static bool HaveAllSuccessors(Electorate view) => view.Members

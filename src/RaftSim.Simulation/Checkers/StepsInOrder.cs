@@ -65,10 +65,6 @@ internal sealed class StepsInOrder(AutopilotModel model) : IChecker
             return "the newer servers are too few to take over";
         }
 
-        return Array.Exists(view.Older, one => one.Votes && one != leader && MayGo(one))
-            ? "other older servers still vote"
-            : null;
-
-        bool MayGo(Elector voter) => view.IsAboveMinQuorum || (voter.IsHealthy && view.Config.EnableRedundancyZones);
+        return view.IsLeaderNext ? null : "other older servers still vote";
     }
 }

@@ -54,6 +54,11 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
             injector.Later(end, () => AdmitLate(latest));
         }
 
+        if (!injector.IsByName)
+        {
+            injector.Later(end, () => new Reboots(world, injector, _draw.At(0UL)).Begin(latest: duration * 3 / 4));
+        }
+
         if (_draw.PerMille(HandoverKey.Retires, 500))
         {
             // Until then the old servers can step in for new ones that fail.

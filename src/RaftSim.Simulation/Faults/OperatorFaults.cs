@@ -135,7 +135,7 @@ internal static class OperatorFaults
         SimWorld world = strike.World;
         string version = $"1.{strike.Draw.Below(UpgradeKey.Minor, 20)}.{strike.Draw.Below(UpgradeKey.Patch, 10)}";
 
-        // In half of the upgrades one server, but not the first, reboots for so long that it is removed, and the
+        // In half of the upgrades the first or second server reboots for so long that it is removed, and the
         // operator waits for it.
         bool hasReboot = strike.Draw.PerMille(UpgradeKey.HasReboot, 500);
         Duration reboot = Duration.Seconds(15) + strike.Draw.Around(UpgradeKey.Reboot, Duration.Seconds(5));
@@ -145,7 +145,7 @@ internal static class OperatorFaults
         for (int i = 0; i < servers.Length; i++)
         {
             int server = servers[i];
-            Duration down = hasReboot && i == 1 ? reboot : Duration.Milliseconds(500);
+            Duration down = hasReboot && i == strike.Draw.Below(UpgradeKey.Rebooted, 2) ? reboot : Duration.Milliseconds(500);
             strike.Later(at, () => UpgradeOne(server, down));
             at += step + (down > step ? down : Duration.Zero);
         }
@@ -204,5 +204,6 @@ internal static class OperatorFaults
         public const ushort Patch = 7;
         public const ushort HasReboot = 8;
         public const ushort Reboot = 9;
+        public const ushort Rebooted = 11;
     }
 }

@@ -25,6 +25,9 @@ internal sealed record ClusterShape
     // Each pair is in the wrong order, or equal, by some careless comparison.
     private static (string, string)[] TagPairs => [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
 
+    // The build version counts instead of these, although they look newer. An empty one stands for a missing tag.
+    private static string[] BadTags => ["", "v3", "3.0.0.1", "3.x", "3.0-rc", "3."];
+
     private static (string, string)[] BuildPairs =>
     [
         ("0.1.0", "0.2.0"), ("0.9.0+z", "0.10.0+a"), ("0.2.0-rc.1", "0.2.0"), ("0.2.0-beta.2", "0.2.0-beta.10"),
@@ -62,6 +65,12 @@ internal sealed record ClusterShape
     /// a run is over before much can happen in an upgrade, and a server is always stable after one round.
     /// </summary>
     public int StableChecks { get; private init; }
+
+    /// <summary>
+    /// How many entries a healthy server may be behind; 0 for the usual number. With a low limit, servers are often exactly
+    /// at it, and every short outage makes one unhealthy.
+    /// </summary>
+    public ulong TrailingLogs { get; private init; }
 
     /// <summary>Whether the first founder and the first newcomer have no zone although others have one.</summary>
     public bool HasLoner { get; private init; }
@@ -146,9 +155,9 @@ internal sealed record ClusterShape
             tags[ServerTraits.NonVoterTag] = "1";
         }
 
-        if (IsCustom)
+        if (IsCustom && (isNew ? Tags.Newer : Tags.Older) is { Length: > 0 } version)
         {
-            tags[ServerTraits.VersionTag] = isNew ? Tags.Newer : Tags.Older;
+            tags[ServerTraits.VersionTag] = version;
         }
 
         // If the tags decide, the build versions say the opposite.
@@ -163,6 +172,7 @@ internal sealed record ClusterShape
             {
                 EnableRedundancyZones = Zones > 0,
                 EnableCustomUpgrades = IsCustom,
+                MaxTrailingLogs = TrailingLogs > 0 ? TrailingLogs : options.InitialAutopilot.MaxTrailingLogs,
                 ServerStabilizationTime =
                     StableChecks > 0 ? check * StableChecks : options.InitialAutopilot.ServerStabilizationTime,
             },
@@ -196,7 +206,7 @@ internal sealed record ClusterShape
         {
             0 => (losesDisks ? 0 : -1, 0),
             1 => (0, 0),
-            2 or 3 or 4 => (Math.Max(0, founders - enough), 0),
+            2 or 3 => (Math.Max(0, founders - enough), 0),
             _ => (0, enough == 3 ? 2 : 1),
         };
         int newReplicas = hasNewcomers && replicas > 0 && draw.PerMille(ShapeKey.HasNewReplica, 500) ? 1 : 0;
@@ -208,7 +218,10 @@ internal sealed record ClusterShape
             NewZones = hasNewcomers && zones > 0 ? growth : 0,
             IsReversed = draw.PerMille(ShapeKey.IsReversed, 300),
             StableChecks = draw.Below(ShapeKey.StableChecks, 8) switch { 0 => 0, 1 => 1, 2 => 2, _ => 5 },
-            Tags = TagPairs[draw.Below(ShapeKey.Tags, TagPairs.Length)],
+            TrailingLogs = draw.PerMille(ShapeKey.IsStrict, 500) ? 1 + draw.Below(ShapeKey.TrailingLogs, 3UL) : 0,
+            Tags = hasNewcomers && draw.PerMille(ShapeKey.HasBadTag, 300)
+                ? (BadTags[draw.Below(ShapeKey.Tags, BadTags.Length)], "2")
+                : TagPairs[draw.Below(ShapeKey.Tags, TagPairs.Length)],
             Builds = BuildPairs[draw.Below(ShapeKey.Builds, BuildPairs.Length)],
             NewReplicas = newReplicas,
             HasLoner = hasLoner,
@@ -248,5 +261,8 @@ internal sealed record ClusterShape
         public const ushort StableChecks = 13;
         public const ushort Tags = 14;
         public const ushort Builds = 15;
+        public const ushort IsStrict = 16;
+        public const ushort TrailingLogs = 17;
+        public const ushort HasBadTag = 18;
     }
 }

@@ -172,7 +172,7 @@ public sealed partial class SimWorld
         new LeaderAppendOnly(), new CommittedOnQuorum(), new ConfigurationSafety(_configurations.Decode),
         new StateMachineSafety(_history),
         new ExactlyOnce(), Order, new Checkers.Durability(_history), _linearizability, _settings,
-        .. AutopilotCheckers.Of(_settings, _contacts, _health, _registry, AutopilotRoundOf),
+        .. AutopilotCheckers.Of(_settings, _contacts, _health, _registry, AutopilotRoundOf, At),
         new PromisesKept(), new ReadsSeeCommits(_history), new ElectedByMajority(), new OperatorAnswers(_history, shown),
         new Refinement { IsCopy = IsCopy }, new LeasePromises(ClockOf, PromiseOf),
         new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = AddressOf },

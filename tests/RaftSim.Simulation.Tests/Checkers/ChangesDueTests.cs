@@ -290,6 +290,38 @@ public sealed class ChangesDueTests
         Assert.Equal("upgrade-ends", Assert.Throws<ViolationException>(() => Show(Enough)).Checker);
     }
 
+    // Goal: no false alarm if the leader counts anew after it has promoted servers beside a voter that it had not heard.
+    // That voter could have belonged to an earlier upgrade.
+    [Fact]
+    public void A_voter_of_unknown_version_leaves_the_count_open()
+    {
+        Elector old = new(new("id0"), "1.0", "", IsReplica: false) { Votes = true };
+        Elector newer = old with { Id = new("id1"), Version = "2.0" };
+        Assert.Equal([1, 3], [MostWith("2.0"), MostWith("")]);
+
+        int MostWith(string version) => new Electorate(
+            [old, newer, old with { Id = new("id2"), Version = version }], old.Id, AutopilotConfig.Default, new(1, 1, "1.0 2.0"))
+            .Census.Most;
+    }
+
+    // Goal: the commit of an admission begins a round of removals at once.
+    [Fact]
+    public void A_dead_server_that_outlasts_an_admission_is_detected()
+    {
+        Have(0, new Part(Votes: true));
+        Have(1, new Part(IsHealthy: false));
+        Configure(Members([0], 1));
+        Show(1);
+        Have(2, new Part(IsReplica: true));
+        Raise(Forge.Issued(EventAction.AddServer, 2) with { Kind = ServerEventKind.Membership });
+        Configuration pending = Members([0], 1, 2);
+        LogEntry entry = new(
+            _leader.Log.LastIndex.Next, new(1), EntryKind.Configuration, WireCodec.Configurations.Encode(pending));
+        Observe(_leader.Say(configuration: pending, append: [entry]));
+        Observe(_leader.Say(commit: _leader.Log.LastIndex.Value));
+        Assert.Contains("after an admission", Assert.Throws<ViolationException>(() => Show(1)).Message, StringComparison.Ordinal);
+    }
+
     private void Raise(ServerEvent raised)
     {
         _model.Raised(0, raised);

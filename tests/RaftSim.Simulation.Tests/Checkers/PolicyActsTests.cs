@@ -61,6 +61,21 @@ public sealed class PolicyActsTests
         Assert.EndsWith("id3, and lost the quorum: 2 of 4 voters are available", why, StringComparison.Ordinal);
     }
 
+    // Goal: when a failed voter is removed, the configuration must record that it is missing.
+    [Fact]
+    public void A_missing_voter_that_is_not_recorded_is_detected()
+    {
+        VotersRecorded recorded = new(_model);
+        _judges = [recorded];
+        Meet(1, 2);
+        Configure(Members([0, 1, 2]));
+        Show([0, 1, 2], unhealthy: 2);
+        Act(EventAction.RemoveFailed, 2, new(Members([0, 1]).Servers) { Upgrade = new(3, "") });
+        Configure(Members([0, 1, 2]));
+        string why = Caught(recorded, () => Act(EventAction.RemoveFailed, 2, Members([0, 1])));
+        Assert.EndsWith("must keep 2 voters, but it must keep 3", why, StringComparison.Ordinal);
+    }
+
     // Goal: a demotion of a live server that costs the live quorum is detected. A demotion of a dead server is fine.
     [Fact]
     public void A_demotion_that_loses_the_quorum_is_detected()
