@@ -83,6 +83,15 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
                 + $"{observation.Server} differ in {difference} servers");
         }
 
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            if (!IsRemembered(server, old) || configuration.Absent.Any(absent => absent.Id == server.Id))
+            {
+                throw new ViolationException(Name, $"the configuration at index {index} of server {observation.Server} has lost "
+                    + $"how {server.Id} became a member");
+            }
+        }
+
         ref readonly RaftStatus now = ref observation.Now;
         if (now.Role != RaftRole.Leader || observation.Log.TermAt(index) != now.Term || observation.BecameLeader)
         {
@@ -96,6 +105,13 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
                 + $"commit index is {now.Commit})");
         }
     }
+
+    // A member keeps the name under which it joined, and its index unless it moves. One that returns has a name if it had one.
+    private static bool IsRemembered(ConfiguredServer server, Configuration old) =>
+        old.TryFind(server.Id, out ConfiguredServer was) && was.Disk == server.Disk
+            ? string.Equals(was.JoinedAs, server.JoinedAs, StringComparison.Ordinal)
+                && (was.AddedAt == server.AddedAt || was.Address != server.Address)
+            : server.JoinedAs.Length > 0 || !old.Absent.Any(absent => absent.Id == server.Id && absent.JoinedAs.Length > 0);
 
     // Counts the servers that are in only one of the configurations, or vote in only one. A server with a new disk
     // counts as another server.

@@ -13,6 +13,9 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     // More commands than this would make a strike expensive.
     private const ulong CompactionEntriesMax = 110;
 
+    // The next leader also commits what other callers have sent meanwhile, and the tail must reach beyond that.
+    private const int TailEntries = 100;
+
     // The log allocates space in steps of this size.
     private const int StepBytes = 1 << 20;
     private const int LargeCommandBytes = 32 << 10;
@@ -28,7 +31,8 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     {
         if (strike.World.Leader is int leader && new TightSpots(strike, leader).Possible() is [_, ..] spots)
         {
-            spots[strike.Draw.Below(SpotKey.Spot, spots.Count)]();
+            // They take turns, so that a few strikes reach them all.
+            spots[(int)(unchecked(strike.World.Seed + strike.Decision.Number) % (ulong)spots.Count)]();
             strike.Fired();
         }
     }
@@ -110,7 +114,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         Action mend = server == leader
             ? NetworkFaults.CutOff(strike, server, span)
             : NetworkFaults.CutFor(strike, [server], inward, span);
-        strike.Flood(server, server == leader ? 2 * entries : 2, 0);
+        strike.Flood(server, server == leader ? entries + TailEntries : 2, 0);
         if (server != leader)
         {
             strike.Later(_options.HeartbeatInterval, () => strike.Ask(leader, new TransferLeadershipRequest(null, null)));
@@ -240,8 +244,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     // The keys of a tight spot. The number 5 is taken: it decides how a removal names its server.
     private abstract class SpotKey : LookoutKey
     {
-        public const ushort Spot = 6;
-        public const ushort Hindrance = 7;
-        public const ushort IsFull = 8;
+        public const ushort Hindrance = 6;
+        public const ushort IsFull = 7;
     }
 }

@@ -22,6 +22,24 @@ public sealed class ConfigurationCheckerTests
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(4, 1, Members([0, 1]))])));
     }
 
+    // Goal: a change is detected that drops the name under which a member, or a server that returns, has joined.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_lost_name_is_detected(bool wasAbsent)
+    {
+        Forge a = new(0);
+        Configuration unnamed = Members([0, 1]);
+        ConfiguredServer joined = unnamed.Servers[1] with { JoinedAs = "s1.global" };
+        Configuration named = wasAbsent
+            ? new(unnamed.Servers[..1]) { Absent = [new(joined.Id, joined.Disk) { JoinedAs = joined.JoinedAs }] }
+            : new([unnamed.Servers[0], joined]);
+        _checker.Observe(a.Say(configuration: Members([0]), append: [Change(1, 1, named)]));
+        Assert.Contains(
+            "became a member", Caught(_checker, () => _checker.Observe(a.Say(append: [Change(2, 1, unnamed)]))),
+            StringComparison.Ordinal);
+    }
+
     // Goal: a configuration without a voter is detected.
     [Fact]
     public void A_configuration_without_voters_is_detected()

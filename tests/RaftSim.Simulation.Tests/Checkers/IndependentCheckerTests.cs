@@ -12,8 +12,10 @@ public sealed class IndependentCheckerTests
     // The members that checkers may call. They look up or decode the data of a server, or ask the user's state machine.
     private static readonly string[] _lookUps =
     [
+        "AbsentServer.get_JoinedAs",
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
+        "ConfiguredServer.get_JoinedAs",
         "ISnapshotSink.Commit", "ISnapshotSink.Write", "ISnapshotSource.Read",
         "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
