@@ -122,7 +122,7 @@ internal sealed class Explanations(
             Elector member = view.Find(one.Id)!;
             EventAction doing = action?.Subject == one.Id ? action.Value.Code.Action : EventAction.None;
             if (Array.Find(_underWay, form => one.Outlook.StartsWith(form.Words, StringComparison.Ordinal)).Action != doing
-                || !one.Outlook.Split("; ").All(remark => IsTrue(remark, view, member)))
+                || !one.Outlook.Split("; ").All(remark => IsTrue(remark, one.Outlook, view, member)))
             {
                 return $"says of {one.Id}: {one.Outlook}";
             }
@@ -136,7 +136,7 @@ internal sealed class Explanations(
             : null;
     }
 
-    private static bool IsTrue(string remark, Electorate view, Elector one) => remark.Split(' ') switch
+    private static bool IsTrue(string remark, string outlook, Electorate view, Elector one) => remark.Split(' ') switch
     {
         _ when remark is Nothing => one.IsAlive
             && !(one is { Votes: false, IsKnown: true, IsReplica: false, Zone: "" } && !Array.Exists(view.Members, view.IsOlder)),
@@ -146,7 +146,8 @@ internal sealed class Explanations(
         ["will", "demote", ..] => one.Votes && one != view.Leader && (one.IsReplica || one.Zone.Length > 0 || view.IsOlder(one)),
         ["will", "transfer", ..] => one.IsHealthyVoter && view.Leader is { IsBehind: true } or { IsReplica: true },
         ["will", "remove", ..] => !one.IsAlive && view.Config.CleanupDeadServers,
-        ["will", "not", ..] => view.HealthyVoters < view.Voters.Length,
+        ["will", "not", var verb, ..] =>
+            view.HealthyVoters < view.Voters.Length && !outlook.Contains($"will {verb} ", StringComparison.Ordinal),
         ["kept", ..] => !one.IsAlive,
         _ => remark.Length > 0,
     };

@@ -8,6 +8,8 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests the checkers of autopilot's events, explanations and stats, with forgeries in a calm world.</summary>
 public sealed class AutopilotReportTests
 {
+    private const string Both = "will not remove failed server s; will remove failed server s in the next round";
+
     private readonly SimWorld _world = new(seed: 1, options: new SimOptions
     {
         Configure = static (_, options) => options with { InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 } },
@@ -79,6 +81,18 @@ public sealed class AutopilotReportTests
     [InlineData("kept s")]
     public void A_false_outlook_is_detected(string outlook) =>
         Explained(outlook, said => said with { Servers = [.. said.Servers.Select(one => one with { Outlook = outlook })] });
+
+    // Goal: an action is not both foreseen and ruled out.
+    [Fact]
+    public void An_outlook_that_contradicts_itself_is_detected()
+    {
+        _world.Kill(_world.Next(_leader));
+        _world.RunFor(Duration.Seconds(10));
+        Explained("will not", said => said with
+        {
+            Servers = [.. said.Servers.Select(one => one.Id == _follower ? one with { Outlook = Both } : one)],
+        });
+    }
 
     // Goal: an explanation must not invent a problem.
     [Fact]
