@@ -77,7 +77,8 @@ public static class WireCodec
     public static ClusterCommand DecodeCommand(ReadOnlyMemory<byte> payload) =>
         new WireDecoder(remember: false).DecodeCommand(payload);
 
-    private static IMessage? BodyOf(ServerMessage message) => message.Body switch
+    /// <summary>Returns the body of a message; <see langword="null"/> for one of Raft, which is written by hand.</summary>
+    internal static IMessage? BodyOf(ServerMessage message) => message.Body switch
     {
         null when message.Kind == ServerMessageKind.Raft => null,
         Announcement announcement => AnnouncementMap.To(announcement),

@@ -14,6 +14,7 @@ namespace RaftSim.Simulation;
 internal sealed class OutputDigest
 {
     private readonly ArrayBufferWriter<byte> _encoded = new();
+    private readonly Lookup<DiskId, (Announcement, uint)> _announced = new();
 
     /// <summary>Returns the digest of an id or an address, which continues another digest.</summary>
     public static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
@@ -38,47 +39,65 @@ internal sealed class OutputDigest
     /// <summary>Returns the digest of a message and its envelope.</summary>
     public ulong Of(in Envelope envelope)
     {
-        if (envelope.Message.Kind == ServerMessageKind.Raft)
+        // Encoding the envelope and Raft's messages would take a twentieth of a run's time.
+        uint crc = With(
+            envelope.Message.Kind == ServerMessageKind.Raft ? Of(envelope.Message.Raft) : OfBody(envelope),
+            envelope.Cluster.High, envelope.Cluster.Low, envelope.FromDisk.High, envelope.FromDisk.Low, envelope.ToDisk.High,
+            envelope.ToDisk.Low, (ulong)envelope.Lane, (ulong)envelope.Message.Kind);
+        return With(With(crc, envelope.From.Value, envelope.To.Value), envelope.FromAddress.Value, envelope.ToAddress.Value);
+    }
+
+    private static uint Of(in RaftMessage message)
+    {
+        uint crc = With(
+            With(0, message.From.Value, message.To.Value),
+            (ulong)message.Kind, message.Term.Value, message.Index.Value, message.LogTerm.Value, message.Commit.Value,
+            message.Hint.Value, message.AddedAt.Value, message.Round, message.Reject ? 1UL : 0UL, message.IsTransfer ? 1UL : 0UL);
+        foreach (ref readonly LogEntry entry in message.Entries.Span)
         {
-            return OfRaft(envelope, envelope.Message.Raft);
+            crc = Crc32C.Compute(entry.Payload.Span, With(crc, entry.Index.Value, entry.Term.Value, (ulong)entry.Kind));
         }
 
-        _encoded.ResetWrittenCount();
+        return crc;
+    }
+
+    // A server mostly announces the same as the last time.
+    private uint OfBody(in Envelope envelope)
+    {
+        if (envelope.Message.Body is not Announcement announcement)
+        {
+            return Of(envelope.Message);
+        }
+
+        if (!_announced.TryFind(envelope.FromDisk, out (Announcement What, uint Crc) last) || last.What != announcement)
+        {
+            _announced[envelope.FromDisk] = last = (announcement, Of(envelope.Message));
+        }
+
+        return last.Crc;
+    }
+
+    private uint Of(ServerMessage message)
+    {
         try
         {
-            WireCodec.Encode(envelope with { Message = Wordless.Of(envelope.Message) }, _encoded);
+            IMessage body = WireCodec.BodyOf(Wordless.Of(message))!;
+            int bytes = body.CalculateSize();
+            Span<byte> encoded = _encoded.GetSpan(bytes)[..bytes];
+            body.WriteTo(encoded);
+            return Crc32C.Compute(encoded);
         }
         catch (ArgumentException)
         {
             // No real transport could send it.
-            return (ulong)envelope.Message.Kind;
+            return 0;
         }
-
-        return Of(_encoded.WrittenSpan);
     }
 
-    // Most messages are Raft's, and encoding them would take a twentieth of a run's time.
-    private static ulong OfRaft(in Envelope envelope, in RaftMessage message)
-    {
-        uint crc = Crc32C.Compute(MemoryMarshal.AsBytes<ulong>(
-        [
-            envelope.Cluster.High, envelope.Cluster.Low, envelope.FromDisk.High, envelope.FromDisk.Low, envelope.ToDisk.High,
-            envelope.ToDisk.Low, (ulong)envelope.Lane, (ulong)message.Kind, message.Term.Value, message.Index.Value,
-            message.LogTerm.Value, message.Commit.Value, message.Hint.Value, message.AddedAt.Value, message.Round,
-            (message.Reject ? 1UL : 0UL) | (message.IsTransfer ? 2UL : 0UL),
-        ]));
-        crc = With(envelope.From.Value, With(envelope.To.Value, With(message.From.Value, With(message.To.Value, crc))));
-        crc = With(envelope.FromAddress.Value, With(envelope.ToAddress.Value, crc));
-        foreach (ref readonly LogEntry entry in message.Entries.Span)
-        {
-            crc = Crc32C.Compute(MemoryMarshal.AsBytes<ulong>([entry.Index.Value, entry.Term.Value, (ulong)entry.Kind]), crc);
-            crc = Crc32C.Compute(entry.Payload.Span, crc);
-        }
+    private static uint With(uint crc, params ReadOnlySpan<ulong> numbers) => Crc32C.Compute(MemoryMarshal.AsBytes(numbers), crc);
 
-        return crc;
-
-        static uint With(string? text, uint before) => Crc32C.Compute(MemoryMarshal.AsBytes(text.AsSpan()), before);
-    }
+    private static uint With(uint crc, string? one, string? other) =>
+        Crc32C.Compute(MemoryMarshal.AsBytes(other.AsSpan()), Crc32C.Compute(MemoryMarshal.AsBytes(one.AsSpan()), crc));
 
     private static ulong Of(AgentReply agent)
     {
