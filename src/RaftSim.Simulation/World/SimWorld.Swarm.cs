@@ -118,9 +118,7 @@ public sealed partial class SimWorld
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
         {
-            options = draw.PerMille(SwarmKey.HasShortTimeouts, 500) && Has(SwarmTraits.Timeouts)
-                ? Quicken(options, draw)
-                : options;
+            options = Has(SwarmTraits.Timeouts) ? WithTimeouts(options, draw) : options;
             options = Has(SwarmTraits.Snapshots) ? WithSnapshots(options, draw) : options;
             options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
             return options with
@@ -229,11 +227,19 @@ public sealed partial class SimWorld
             };
     }
 
+    // Heartbeats are half of all messages, so most worlds have fewer than usual.
+    private static ServerOptions WithTimeouts(ServerOptions options, Draw draw)
+    {
+        bool hasFew = draw.PerMille(SwarmKey.HasFewHeartbeats, 850);
+        return draw.PerMille(SwarmKey.HasShortTimeouts, 500)
+            ? Quicken(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
+            : options with { HeartbeatInterval = hasFew ? Duration.Milliseconds(66) : options.HeartbeatInterval };
+    }
+
     // Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.
-    private static ServerOptions Quicken(ServerOptions options, Draw draw) => options with
+    private static ServerOptions Quicken(ServerOptions options) => options with
     {
         ElectionTimeout = Duration.Milliseconds(400),
-        HeartbeatInterval = Duration.Milliseconds(draw.PerMille(SwarmKey.HasFewHeartbeats, 800) ? 100 : 40),
         AnnounceInterval = Duration.Milliseconds(500),
         FailureTimeout = Duration.Seconds(2),
         AutopilotStateInterval = Duration.Milliseconds(500),

@@ -40,7 +40,7 @@ public enum SwarmTraits
     /// <summary>Ids that are given to servers; by default they are drawn.</summary>
     Ids = 1 << 8,
 
-    /// <summary>Shorter timeouts and intervals; by default as <see cref="Server.ServerOptions"/> says.</summary>
+    /// <summary>Other timeouts and intervals; by default as <see cref="Server.ServerOptions"/> says.</summary>
     Timeouts = 1 << 9,
 
     /// <summary>
