@@ -53,7 +53,8 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
 
         if (voters > 2 && _options.ReadLease)
         {
-            spots.Add(MissElection);
+            // It has two turns, because any other fault easily spoils its order of events.
+            spots.AddRange([MissElection, MissElection]);
         }
 
         if (voters > 2 && _options.SnapshotEntries + _options.TrailingEntries <= CompactionEntriesMax)
