@@ -77,7 +77,7 @@ internal sealed class AutopilotEvents(AutopilotModel model, Func<int, ServerNode
         HasJudged = true;
         if (FindUntold(told, state) is { } untold)
         {
-            throw new ViolationException(Name, $"the events of server {server} do not tell {untold}");
+            throw new ViolationException(Name, $"the events of server {server} do not say {untold}");
         }
 
         // A server that returns is reported again.

@@ -45,9 +45,13 @@ internal sealed class Explanations(
         else if (raised.Kind == ServerEventKind.Autopilot || raised.Code.Action == EventAction.JudgeHealth)
         {
             ServerSight sight = contacts.Look(server);
-            AutopilotEventKind kind = raised.Kind == ServerEventKind.HealthChanged ? AutopilotEventKind.Health
-                : AutopilotModel.IsAction(raised) && raised.Code.Phase is not (EventPhase.Refused or EventPhase.Dropped)
-                    ? AutopilotEventKind.Action : AutopilotEventKind.Refusal;
+            bool isAction = AutopilotModel.IsAction(raised)
+                && raised.Code.Phase is not (EventPhase.Refused or EventPhase.Dropped);
+            AutopilotEventKind kind = raised.Kind switch
+            {
+                ServerEventKind.HealthChanged => AutopilotEventKind.Health,
+                _ => isAction ? AutopilotEventKind.Action : AutopilotEventKind.Refusal,
+            };
             bool hasName = kind == AutopilotEventKind.Health && sight.State?.Find(raised.Subject)?.Server.Name is { Length: > 0 }
                 && nodeOf(server).Raft!.Status.Configuration.TryFind(raised.Subject, out ConfiguredServer listed)
                 && !contacts.HasMoved(listed);

@@ -64,7 +64,8 @@ internal sealed class StoredFormat(SimWorld world) : IFinalCheck
             if (file.Name.EndsWith(".seg", StringComparison.Ordinal))
             {
                 string name = string.Create(CultureInfo.InvariantCulture, $"log-{Long(bytes, 16):x16}.seg");
-                bool isRight = IsHead(bytes.AsSpan(0, SegmentHead), "RTSIMLOG"u8) && file.Name == name;
+                bool isRight = IsHead(bytes.AsSpan(0, SegmentHead), "RTSIMLOG"u8)
+                    && string.Equals(file.Name, name, StringComparison.Ordinal);
                 Require(server, isRight, $"{file} has a wrong header");
                 ulong first = Long(bytes, 40);
                 Require(server, last is null || last.Next == first, $"frames before {file} cannot be read");
@@ -123,7 +124,7 @@ internal sealed class StoredFormat(SimWorld world) : IFinalCheck
     private static bool IsSnapshot(FileId file, ReadOnlySpan<byte> bytes, out ulong chunks)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"snapshot-{Long(bytes, 64):x16}-{Long(bytes, 72):x16}.snap");
-        bool isRight = IsHead(bytes[..SnapshotHead], "RTSIMSNP"u8) && file.Name == name;
+        bool isRight = IsHead(bytes[..SnapshotHead], "RTSIMSNP"u8) && string.Equals(file.Name, name, StringComparison.Ordinal);
         ReadOnlySpan<byte> rest = bytes[SnapshotHead..];
         for (chunks = 0; isRight && !rest.IsEmpty; chunks++)
         {

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftSim.Autopilot;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Meetings;

@@ -134,7 +134,8 @@ internal sealed class MeetingPlace : IChecker
         return request.Reply!;
     }
 
-    /// <summary>Returns the reply to a new request, which must come soon and have a type.</summary>
+    /// <summary>Returns the reply to a new request, which must come soon.</summary>
+    /// <typeparam name="TReply">The type that the reply must have.</typeparam>
     public TReply Ask<TReply>(int server, ServerRequest request)
         where TReply : ServerReply
     {

@@ -21,7 +21,8 @@ internal static class Naming
         ServerLabel nameless = new("1", "(unknown)", "nameless:4647");
         foreach (ServerLabel label in labels)
         {
-            ServerLabel? named = labels.Count(other => other.Node == label.Node) == 1 ? label : null;
+            bool isUnique = labels.Count(other => string.Equals(other.Node, label.Node, StringComparison.Ordinal)) == 1;
+            ServerLabel? named = isUnique ? label : null;
             foreach (string name in (string[])[label.Node, label.Node.Split('.')[0]])
             {
                 Means(name, named, new ServerChoice(name, labels, toRemove: true));
@@ -29,11 +30,12 @@ internal static class Naming
                 Means(name, null, new ServerChoice(name, [nameless, .. labels], toRemove: true));
             }
 
-            Means(label.Id, labels.First(other => other.Id == label.Id), new ServerChoice(label.Id, labels, toRemove: true));
+            ServerLabel first = labels.First(other => string.Equals(other.Id, label.Id, StringComparison.Ordinal));
+            Means(label.Id, first, new ServerChoice(label.Id, labels, toRemove: true));
             Means(label.Address, label, new ServerChoice(label.Address, [nameless, .. labels], toRemove: true));
         }
 
-        foreach (string text in (string[])["", "nobody", nameless.Node])
+        foreach (string text in (string[])["", "absent", nameless.Node])
         {
             place.Require(new ServerChoice(text, [nameless, .. labels], toRemove: true).IsUnknown, $"\"{text}\" means a server");
         }

@@ -32,10 +32,11 @@ public sealed class TightSpotTests
 
         public bool HasContradictedTail { get; private set; }
 
-        public void Observe(in ServerObservation seen)
+        public void Observe(in ServerObservation observation)
         {
-            HasHalfRemoval |= seen.Now.Role == RaftRole.PreCandidate && !seen.Now.Configuration.Contains(seen.Now.Self);
-            HasContradictedTail |= seen.Now.Snapshot != seen.Before.Snapshot && seen.Now.LastIndex < seen.Before.LastIndex;
+            (RaftStatus before, RaftStatus now) = (observation.Before, observation.Now);
+            HasHalfRemoval |= now.Role == RaftRole.PreCandidate && !now.Configuration.Contains(now.Self);
+            HasContradictedTail |= now.Snapshot != before.Snapshot && now.LastIndex < before.LastIndex;
         }
     }
 }

@@ -91,7 +91,8 @@ internal sealed class MemberReports(SimWorld world, PerServer<Voices> voices) : 
 
     private static string? WhyReplaced(IReadOnlyList<AgentMember> members) => members
         .Where(left => left.Status == NodeStatus.Left && members.Any(other => other.Status != NodeStatus.Left
-            && (other.Address == left.Address || (other.Node == left.Node && left.Node != "(unknown)"))))
+            && (other.Address == left.Address
+                || (left.Node is not "(unknown)" && string.Equals(other.Node, left.Node, StringComparison.Ordinal)))))
         .Select(static left => $"{left.Id} has left, and another server has its address or its name").FirstOrDefault();
 
     private static bool IsSame(AgentMember one, AgentMember other) =>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
