@@ -11,6 +11,7 @@ internal sealed class Voices
 {
     private readonly Lookup<DiskId, List<Voice>> _byDisk = new();
     private readonly Lookup<ServerId, Voice> _first = new();
+    private readonly Lookup<ServerAddress, Voice> _firstAt = new();
     private readonly List<Voice> _all = [];
 
     /// <summary>The last term that the server was seen to lead, and since when.</summary>
@@ -104,12 +105,16 @@ internal sealed class Voices
         }
 
         Voice voice = new(envelope.From, envelope.FromAddress);
-        foreach (Voice other in _all.Where(other => other.Id == voice.Id || other.Address == voice.Address))
+        if (!_first.Add(voice.Id, voice))
         {
-            other.IsAlone = voice.IsAlone = false;
+            _first[voice.Id].IsAlone = voice.IsAlone = false;
         }
 
-        _first.Add(voice.Id, voice);
+        if (!_firstAt.Add(voice.Address, voice))
+        {
+            _firstAt[voice.Address].IsAlone = voice.IsAlone = false;
+        }
+
         voices.Add(voice);
         _all.Add(voice);
         return voice;
