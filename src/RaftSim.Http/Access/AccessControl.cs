@@ -78,7 +78,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
         RecordCopy<KnownAccess> own = copy.Latest;
         Caller caller = Identify(context, own.Known);
-        if (isAllowed is null || own.IsEnough(isAllowed(caller), isChange))
+        if (isAllowed is null || (own.IsEnough(isAllowed: true, isChange) && isAllowed(caller)))
         {
             return caller;
         }

@@ -27,7 +27,7 @@ public sealed class ClientSession : IAsyncDisposable
         _servers = servers;
         _time = options.Time;
         _clock = new MonotonicClock(_time);
-        _calls = new SessionCalls(servers.Count, options.Lifetime, options.RepeatFor);
+        _calls = new SessionCalls(() => servers.Count, options.Lifetime, options.RepeatFor);
     }
 
     /// <summary>The session's name: the index of the entry that opened it.</summary>
@@ -189,7 +189,8 @@ public sealed class ClientSession : IAsyncDisposable
             while (true)
             {
                 ServerRequest request = Attempt(call);
-                ServerReply reply = await _servers[call.Server].RequestAsync(request, cancellationToken).ConfigureAwait(false);
+                IOperator server = _servers[call.Server % _servers.Count];
+                ServerReply reply = await server.RequestAsync(request, cancellationToken).ConfigureAwait(false);
                 if (Answer(call, reply) is { } final)
                 {
                     return final;

@@ -53,6 +53,29 @@ public sealed class ClientSessionTests
         Assert.Equal(2, forgetful.Lost.Count);
     }
 
+    // Goal: a session follows its list of servers, as that of a local cluster grows and shrinks.
+    [Fact]
+    public async Task A_server_that_is_listed_later_is_asked()
+    {
+        (Scripted first, Scripted second) = (new(), new());
+        List<IOperator> servers = [first];
+        Task<ClientSession> opening = ClientSession.OpenAsync(servers, new() { KeepsAlive = false });
+        first.Answer(new SessionReply(new(3)));
+        ClientSession session = await opening.WaitAsync(Quick.SafetyNet);
+        servers.Add(second);
+
+        Task<ServerReply> reply = session.ProposeAsync(default);
+        first.Answer(new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
+        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).WaitAsync(Quick.SafetyNet);
+        second.Answer(new CommandReply(new(4), default));
+        await reply.WaitAsync(Quick.SafetyNet);
+
+        servers.Remove(second);
+        reply = session.ProposeAsync(default);
+        first.Answer(new CommandReply(new(5), default));
+        Assert.IsType<CommandReply>(await reply.WaitAsync(Quick.SafetyNet));
+    }
+
     // Goal: a command that the caller's token does not allow is not repeated. But one server may not know the token yet.
     [Theory]
     [InlineData(true)]

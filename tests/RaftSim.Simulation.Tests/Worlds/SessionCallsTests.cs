@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the decisions of a client session without a cluster.</summary>
 public sealed class SessionCallsTests
 {
-    private readonly SessionCalls _calls = new(servers: 1, Duration.Milliseconds(900), repeatFor: Duration.Zero, window: 1);
+    private readonly SessionCalls _calls = new(() => 1, Duration.Milliseconds(900), repeatFor: Duration.Zero, window: 1);
 
     // Goal: a command that is abandoned in the middle of the queue frees its payload at once. The others keep their order.
     [Fact]

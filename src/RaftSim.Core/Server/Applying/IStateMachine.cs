@@ -131,8 +131,8 @@ public interface ISnapshotSink : IDisposable
 
     /// <summary>
     /// Checks the state after everything was written, and throws if it cannot be used. It changes nothing and may be
-    /// called more than once. An exception here or in <see cref="Write"/> rejects an operator's archive; an exception
-    /// that occurs only in <see cref="Commit"/> stops every server. Default: does nothing.
+    /// called more than once, and must then give the same verdict. An exception here or in <see cref="Write"/> rejects an
+    /// operator's archive; an exception that occurs only in <see cref="Commit"/> stops every server. Default: does nothing.
     /// </summary>
     void Verify() { }
 

@@ -7,11 +7,11 @@ namespace RaftSim.Server;
 /// <remarks>
 /// A call is begun, then attempted and answered until it has a final reply, and then ended. It may be ended at any time.
 /// </remarks>
-/// <param name="servers">The number of servers, which are asked in turn.</param>
+/// <param name="servers">Returns the number of servers, which are asked in turn. It may change.</param>
 /// <param name="lifetime">How long the session may stay unused.</param>
 /// <param name="repeatFor">How long a request without a result is repeated.</param>
 /// <param name="window">How many consecutive numbers may be in progress.</param>
-internal sealed class SessionCalls(int servers, Duration lifetime, Duration repeatFor, int window = Limits.SessionWindow)
+internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duration repeatFor, int window = Limits.SessionWindow)
 {
     private static readonly Duration _firstPause = Duration.Milliseconds(20);
     private static readonly Duration _longestPause = Duration.Seconds(1);
@@ -92,11 +92,11 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
         }
 
         call.Failures++;
-        int next = (call.Server + 1) % servers;
+        int next = (call.Server + 1) % servers();
         if (call.Request is CloseSessionRequest)
         {
             call.Server = next;
-            return call.Failures < servers ? null : error;
+            return call.Failures < servers() ? null : error;
         }
 
         if (FinalReply(call, error, now) is not { } final)
@@ -167,6 +167,6 @@ internal sealed class SessionCalls(int servers, Duration lifetime, Duration repe
 
         // One server may not know a new token yet. If all deny the request, it is not repeated.
         call.Denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
-        return call.Denials >= servers || now - call.StartedAt >= repeatFor ? call.Unknown ?? error : null;
+        return call.Denials >= servers() || now - call.StartedAt >= repeatFor ? call.Unknown ?? error : null;
     }
 }

@@ -33,7 +33,8 @@ internal sealed class SimSession
         _window = 1 << draw.Below(SessionKey.Window, 4);
         _repeatFor = Duration.Milliseconds(RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)]);
         _keepsAlive = draw.PerMille(SessionKey.KeepsAlive, 300);
-        _session = new SessionCalls(world.ServerCount, lifetime, _repeatFor, _window);
+        int servers = world.ServerCount;
+        _session = new SessionCalls(() => servers, lifetime, _repeatFor, _window);
         _link = new SessionLink(world, draw.At(LinkPart));
         _numbering = new SessionNumbering(_window);
         _lasts = new SessionsLast(lifetime, world.Options.DriftPpmMax);
