@@ -30,6 +30,12 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
     public void Received(int server, in Envelope envelope)
     {
         Voter voter = _voters[server];
+        if (voter.Incarnation > 0 && envelope.Message.Kind == ServerMessageKind.Announcement
+            && !Senders.Has(voter.Status.Configuration, envelope))
+        {
+            voter.Elsewhere[envelope.FromDisk] = envelope.FromAddress;
+        }
+
         if (voter.Incarnation == 0 || envelope.Message.Kind != ServerMessageKind.Raft)
         {
             return;
@@ -47,7 +53,8 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         bool isAlone = at > voter.HeardAt;
         bool isOwed = message.Kind == RaftMessageKind.Vote && isAlone
             && message.To == voter.Status.Self && (envelope.ToDisk.IsNone || envelope.ToDisk == voter.Disk)
-            && Senders.Has(voter.Status.Configuration, envelope) && IsOwed(server, voter, message, at);
+            && Senders.Has(voter.Status.Configuration, envelope) && IsOwed(server, voter, message, at)
+            && !(voter.Elsewhere.TryFind(envelope.FromDisk, out ServerAddress other) && other != envelope.FromAddress);
         voter.Request = isOwed ? (message.Term, message.From, new(message.Index, message.LogTerm)) : null;
         voter.HeardAt = at;
         if (message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot)
@@ -120,6 +127,9 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
 
         /// <summary>The status at the last observation.</summary>
         public ref readonly RaftStatus Status => ref Kept.Value;
+
+        /// <summary>The new addresses of servers. A late request from a former address may be ignored.</summary>
+        public Lookup<DiskId, ServerAddress> Elsewhere { get; } = new();
 
         /// <summary>When the server last received a Raft message.</summary>
         public MonoTime HeardAt { get; set; }

@@ -97,6 +97,23 @@ public sealed class OwedStepsTests
         checker.Observe(_server.Say(term: 4, role: RaftRole.Follower, append: [Entry(2, 3)]));
     }
 
+    // Goal: no false alarm if a request arrives late, from an address that the candidate is known to have left.
+    [Fact]
+    public void A_request_from_a_former_address_is_owed_no_vote()
+    {
+        VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
+        checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
+        Pass(1_000);
+        Envelope late = Ask(term: 4, last: 1);
+        Announcement moved =
+            new() { Name = "s1", Region = "global", Version = "0.2.0", RaftProtocol = 3, IsEmpty = false, PeerListHash = 0 };
+        checker.Received(0, late with { FromAddress = new("moved:4647"), Message = ServerMessage.Of(moved) });
+        checker.Received(0, late);
+        Pass(1);
+        checker.Received(0, late);
+        Assert.False(checker.HasJudged);
+    }
+
     // Goal: a leader that does not commit an entry although it knows that a majority has it is detected.
     [Fact]
     public void A_missing_commit_is_detected()
