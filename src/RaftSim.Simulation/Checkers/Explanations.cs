@@ -17,12 +17,6 @@ internal sealed class Explanations(
 {
     private const string Nothing = "nothing to do";
 
-    private static readonly (string Words, EventAction Action)[] _underWay =
-    [
-        ("promoting ", EventAction.Promote), ("demoting ", EventAction.Demote), ("removing ", EventAction.RemoveFailed),
-        ("transferring ", EventAction.TransferLeadership),
-    ];
-
     private readonly PerServer<List<Past>> _past = new(_ => []);
     private readonly PerServer<MonoTime> _statesAt = new(_ => default);
 
@@ -125,7 +119,7 @@ internal sealed class Explanations(
 
             Elector member = view.Find(one.Id)!;
             EventAction doing = action?.Subject == one.Id ? action.Value.Code.Action : EventAction.None;
-            if (Array.Find(_underWay, form => one.Outlook.StartsWith(form.Words, StringComparison.Ordinal)).Action != doing
+            if (UnderWayIn(one.Outlook) != doing
                 || !one.Outlook.Split("; ").All(remark => IsTrue(remark, one.Outlook, view, member)))
             {
                 return $"says of {one.Id}: {one.Outlook}";
@@ -139,6 +133,15 @@ internal sealed class Explanations(
             ? $"foresees nothing, although {due.Why}"
             : null;
     }
+
+    private static EventAction UnderWayIn(string outlook) => outlook.Split(' ')[0] switch
+    {
+        "promoting" => EventAction.Promote,
+        "demoting" => EventAction.Demote,
+        "removing" => EventAction.RemoveFailed,
+        "transferring" => EventAction.TransferLeadership,
+        _ => default,
+    };
 
     private static bool IsTrue(string remark, string outlook, Electorate view, Elector one) => remark.Split(' ') switch
     {
