@@ -13,7 +13,10 @@ internal sealed class ReadsConfirmed(SimWorld world) : IChecker
     // The true time up to which each server has vouched.
     private readonly PerServer<long> _until = new(_ => -1);
 
-    // The last time at which it was not clear which voters count: a configuration changed, or a copy of a server took part.
+    // The id under which it has done so. A promise outlasts the disk of the server that gave it.
+    private readonly PerServer<ServerId> _ids = new(_ => default);
+
+    // The last time at which it was not clear which voters count: a configuration or an id changed, or a copy took part.
     private long _unclearAt;
 
     /// <inheritdoc/>
@@ -38,6 +41,12 @@ internal sealed class ReadsConfirmed(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
+        if (_ids[observation.Server] != observation.Now.Self)
+        {
+            _ids[observation.Server] = observation.Now.Self;
+            _unclearAt = Math.Max(_unclearAt, _until[observation.Server]);
+        }
+
         if (observation.Now.ConfigurationIndex != observation.Before.ConfigurationIndex)
         {
             _unclearAt = Math.Max(_unclearAt, world.Now.Nanos);
@@ -62,7 +71,7 @@ internal sealed class ReadsConfirmed(SimWorld world) : IChecker
         foreach (SimServer server in world.Servers)
         {
             bool hasVouched = server == asked || _until[server.Number] >= askedAt;
-            vouchers += hasVouched && configuration.IsVoter(server.Status.Self) ? 1 : 0;
+            vouchers += hasVouched && configuration.IsVoter(_ids[server.Number]) ? 1 : 0;
         }
 
         HasJudged = true;

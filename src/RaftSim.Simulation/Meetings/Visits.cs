@@ -85,6 +85,10 @@ internal sealed class Visits(MeetingPlace place)
         place.AwaitRefusal(Visitor, EventAction.JoinCluster, ReasonCode.Rejected, _soon);
         _world.Network.Rule = null;
         RequireShutOut(null, default);
+
+        // The last request of the old release must be over, or its rejection makes the new one wait for an interval.
+        _world.Kill(Visitor);
+        _world.RunFor(_soon);
         _world.At(Visitor).Code.IsNewInstalled = true;
         Join();
     }

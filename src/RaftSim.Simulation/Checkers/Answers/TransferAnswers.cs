@@ -5,8 +5,8 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks the replies to transfers of leadership. A result names the server that was asked for, which leads now. A refusal has a
-/// true cause: the server is unknown or has no vote, no voter is in contact, another one was elected, or three attempts of an
-/// election timeout each have failed.
+/// true cause: the server is unknown, was removed or has no vote, no voter is in contact, another one was elected, or three
+/// attempts of an election timeout each have failed.
 /// </summary>
 internal sealed class TransferAnswers(PerServer<Voices> voices) : IJudge
 {
@@ -52,7 +52,9 @@ internal sealed class TransferAnswers(PerServer<Voices> voices) : IJudge
             ErrorReply { Reason: ReasonCode.AnotherElected } => !now.Leader.IsNone && now.Term > taken.Before.Term
                 && (now.Leader != named.Id || now.ConfigurationIndex != taken.Before.ConfigurationIndex),
             _ when taken.IsLate || taken.Waited >= taken.Server.Options.ElectionTimeout * Attempts => true,
-            _ when isNamed => named is { Id.IsNone: false, Suffrage: Suffrage.NonVoter },
+            _ when isNamed => named.Id.IsNone
+                ? now.ConfigurationIndex != taken.Before.ConfigurationIndex
+                : named.Suffrage == Suffrage.NonVoter,
             _ => !voices[taken.Server.Number].HasSuccessor(now, taken.Server.Options.ElectionTimeout, taken.Now),
         };
         return isTrue
