@@ -212,7 +212,7 @@ public sealed partial class SimWorld
         }
 
         SimRequest? first = asked.Open.Find(
-            static request => request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
+            static request => request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit });
         return first is not null && first.AskedAt.Nanos + bound < Timeline.Now
             && asked.DisturbedAt + bound < Timeline.Now && asked.Impairments == 0 && !IsApplying(server);
     }

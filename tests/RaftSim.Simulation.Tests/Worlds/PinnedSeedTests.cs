@@ -62,6 +62,15 @@ public sealed class PinnedSeedTests
     public void A_seed_that_failed_once_succeeds(ulong seed, int? servers = null) =>
         SimWorld.Swarm(seed, servers, zones: 0).Run(Duration.Seconds(60)).RequireSuccess();
 
+    // Goal: default worlds with rare coincidences succeed.
+    [Theory]
+    [InlineData(1900004417)] // An old release asks to join in the moment of its upgrade.
+    [InlineData(1900007576)] // The target of a transfer is removed meanwhile.
+    [InlineData(1900008347)] // The check of a restore, which has no time limit, is lost on its way to the leader.
+    [InlineData(1900010365)] // A lease rests on the promise of a server that was wiped since.
+    public void A_default_world_that_failed_once_succeeds(ulong seed) =>
+        SimWorld.Swarm(seed).Run(Duration.Seconds(60)).RequireSuccess();
+
     // Goal: no false alarm when a promotion completes a majority, and late replies of an earlier membership follow.
     [Fact]
     public void A_late_reply_makes_no_commit_due() => SimWorld.Swarm(1500001409).Run(Duration.Seconds(60)).RequireSuccess();
