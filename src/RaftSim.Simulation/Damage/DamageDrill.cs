@@ -71,7 +71,7 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
                 return $"the server starts, but the tool finds that {found}";
             }
 
-            if (!Keeps(has, had) || (kept.Count > 0 && !kept.SequenceEqual(snapshot)))
+            if (!Keeps(has, had) || (kept.Count > 0 && !kept.SequenceEqual(snapshot) && !FallsBack(whole, damaged, reading)))
             {
                 return "the server starts without all that it had";
             }
@@ -91,6 +91,12 @@ internal sealed class DamageDrill(SimWorld world) : IFinalCheck
         && has.Entries.Reverse().Zip(had.Entries.Reverse()).All(static pair =>
             (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
             && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
+
+    // A folder has two snapshots until the previous one is deleted. That one will do if the log leads from it to the newer one.
+    private static bool FallsBack(FolderContent whole, FolderContent damaged, LogReading reading) =>
+        reading.Snapshot is { } previous && whole.Inspect().Snapshot is { } newer
+        && whole.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(damaged.Files[previous.File])
+        && reading.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last);
 
     // Returns what was done; null for nothing. The end of the last segment is left alone, because damage there may look like
     // a torn write. A folder that loses its only file looks like a new one.
