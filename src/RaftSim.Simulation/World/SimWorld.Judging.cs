@@ -200,8 +200,8 @@ public sealed partial class SimWorld
         _servers[server] is { HiddenImpairments: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } asked
         && asked.DisturbedAt + (asked.Options.ElectionTimeout * 5).Nanos < Timeline.Now;
 
-    // Returns whether a caller has waited too long. Requests that wait for the state machine may take longer, and the last step
-    // of a restore waits for that of the leader. A server that is paused or slow has not handled them yet.
+    // Returns whether a caller has waited too long. Requests that wait for the state machine may take longer, and the last two
+    // steps of a restore wait for that of the leader. A server that is paused or slow has not handled them yet.
     private bool IsCallerForgotten(int server)
     {
         SimServer asked = _servers[server];
@@ -211,8 +211,8 @@ public sealed partial class SimWorld
             return false;
         }
 
-        SimRequest? first = asked.Open.Find(
-            static request => request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit });
+        SimRequest? first = asked.Open.Find(static request =>
+            request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit });
         return first is not null && first.AskedAt.Nanos + bound < Timeline.Now
             && asked.DisturbedAt + bound < Timeline.Now && asked.Impairments == 0 && !IsApplying(server);
     }

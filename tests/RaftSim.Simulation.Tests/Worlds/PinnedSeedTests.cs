@@ -64,6 +64,7 @@ public sealed class PinnedSeedTests
 
     // Goal: default worlds with rare coincidences succeed.
     [Theory]
+    [InlineData(1900001206)] // A folder has two snapshots, and the older one suffices.
     [InlineData(1900004417)] // An old release asks to join in the moment of its upgrade.
     [InlineData(1900007576)] // The target of a transfer is removed meanwhile.
     [InlineData(1900008347)] // The check of a restore, which has no time limit, is lost on its way to the leader.
