@@ -52,7 +52,9 @@ internal sealed class VoterCensus(ServerRegistry registry)
     public void Count(in ServerObservation observation, AutopilotAct act, ServerId subject, Electorate? before)
     {
         (Configuration old, Configuration now) = (observation.Before.Configuration, observation.Now.Configuration);
-        Headcount count = before?.Census ?? Of(observation.Before, observation.Log).Continued(null, old.VoterCount);
+
+        // The voters come from the configuration, because the leader's state may already lack a server that this change removes.
+        Headcount count = Of(observation.Before, observation.Log).Continued(before?.Census.Upgrade, old.VoterCount);
         int least = act switch
         {
             _ when HasVotingReplica(old) => 0,
