@@ -64,6 +64,7 @@ public sealed class PinnedSeedTests
 
     // Goal: default worlds with rare coincidences succeed.
     [Theory]
+    [InlineData(1900000040)] // A voter is removed as an upgrade begins to count.
     [InlineData(1900001206)] // A folder has two snapshots, and the older one suffices.
     [InlineData(1900004417)] // An old release asks to join in the moment of its upgrade.
     [InlineData(1900007576)] // The target of a transfer is removed meanwhile.
