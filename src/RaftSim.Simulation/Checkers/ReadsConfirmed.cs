@@ -71,7 +71,8 @@ internal sealed class ReadsConfirmed(SimWorld world) : IChecker
         foreach (SimServer server in world.Servers)
         {
             bool hasVouched = server == asked || _until[server.Number] >= askedAt;
-            vouchers += hasVouched && configuration.IsVoter(_ids[server.Number]) ? 1 : 0;
+            ServerId id = _ids[server.Number].IsNone ? server.Status.Self : _ids[server.Number];
+            vouchers += hasVouched && configuration.IsVoter(id) ? 1 : 0;
         }
 
         HasJudged = true;
