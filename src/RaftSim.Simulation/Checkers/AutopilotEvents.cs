@@ -23,7 +23,7 @@ internal sealed class AutopilotEvents(AutopilotModel model, Func<int, ServerNode
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>Returns the event of the action that a leader has begun and not ended; null if there is none.</summary>
+    /// <summary>Returns the event of the action that a leader has begun and not ended, or null.</summary>
     public ServerEvent? UnderWay(int server, Term term) => Of(server, term).Action;
 
     /// <inheritdoc/>

@@ -25,7 +25,7 @@ internal sealed record ClusterShape
     // Each pair is in the wrong order, or equal, by some careless comparison.
     private static (string, string)[] TagPairs => [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
 
-    // The build version counts instead of these, although they look newer. An empty one stands for a missing tag.
+    // The build version counts instead of these, although they look newer. An empty one means that the tag is missing.
     private static string[] BadTags => ["", "v3", "3.0.0.1", "3.x", "3.0-rc", "3."];
 
     private static (string, string)[] BuildPairs =>

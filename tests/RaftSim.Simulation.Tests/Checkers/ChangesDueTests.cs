@@ -290,7 +290,7 @@ public sealed class ChangesDueTests
         Assert.Equal("upgrade-ends", Assert.Throws<ViolationException>(() => Show(Enough)).Checker);
     }
 
-    // Goal: no false alarm if the leader counts anew after it has promoted servers beside a voter that it had not heard.
+    // Goal: no false alarm if the leader counts again after it has promoted servers beside a voter that it had not heard.
     // That voter could have belonged to an earlier upgrade.
     [Fact]
     public void A_voter_of_unknown_version_leaves_the_count_open()
