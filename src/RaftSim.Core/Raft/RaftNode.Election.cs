@@ -9,11 +9,7 @@ public sealed partial class RaftNode
     // Identifies the time without a leader in which this server asks for pre-votes: when it began.
     private ulong _leaderlessRound;
     private MonoTime _quorumDeadline;
-    private MonoTime _ownDiskDeadline = MonoTime.Never;
-    private LogIndex _ownDiskMark;
-
-    // The highest index that another voter has reported as written.
-    private LogIndex _mostWritten;
+    private OwnDiskWatch _ownDisk = new(default);
     private MonoTime[] _contacts = new MonoTime[8];
 
     /// <summary>
@@ -247,8 +243,7 @@ public sealed partial class RaftNode
         SyncProgress();
         _heartbeatDeadline = _now + _options.HeartbeatInterval;
         _quorumDeadline = _now + _options.ElectionTimeout;
-        _ownDiskDeadline = MonoTime.Never;
-        _mostWritten = LogIndex.Zero;
+        _ownDisk = new(_options.ElectionTimeout);
         _isLeaseForfeited = false;
         _waitingBytes.Clear();
 
@@ -298,30 +293,17 @@ public sealed partial class RaftNode
 
     private void HandleWritten(LogIndex match)
     {
-        _mostWritten = LogIndex.Max(_mostWritten, match);
         if (match > _commit)
         {
             AdvanceCommit();
         }
 
-        WatchOwnDisk();
+        _ownDisk.Compare(_durability.DurableIndex, match, _now);
     }
 
-    // Deviation: the paper has no rule for a leader with a disk that hangs while its heartbeats still go out. If
-    // another voter has written more, and this server's log has not become durable up to that point within an election
-    // timeout, the leader steps down in favor of a faster server. The next thing a follower needs may be a snapshot,
-    // which this server could not read either.
-    private void WatchOwnDisk()
-    {
-        if (_role != RaftRole.Leader || (_ownDiskDeadline != MonoTime.Never && _durability.DurableIndex < _ownDiskMark))
-        {
-            return;
-        }
-
-        bool lags = _durability.DurableIndex < _mostWritten;
-        _ownDiskMark = _mostWritten;
-        _ownDiskDeadline = lags ? _now + _options.ElectionTimeout : MonoTime.Never;
-    }
+    // Whether a write is under way, and no majority can be supplied from the entries in memory.
+    private bool IsMajorityWaitingForDisk() => _durability.DurableIndex < _log.LastIndex
+        && ReachedByMajority(ref _matches, _log.LastIndex.Next, static p => p.Next) <= _log.UnloadedThrough;
 
     private void SetRole(RaftRole role)
     {

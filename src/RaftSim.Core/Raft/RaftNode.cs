@@ -74,7 +74,7 @@ public sealed partial class RaftNode : IConsensus
             if (_role == RaftRole.Leader)
             {
                 return MonoTime.Min(
-                    MonoTime.Min(_heartbeatDeadline, _quorumDeadline), MonoTime.Min(_ownDiskDeadline, _transferDeadline));
+                    MonoTime.Min(_heartbeatDeadline, _quorumDeadline), MonoTime.Min(_ownDisk.Deadline, _transferDeadline));
             }
 
             return !_leader.IsNone || MayCampaign ? _electionDeadline : MonoTime.Never;
@@ -135,7 +135,8 @@ public sealed partial class RaftNode : IConsensus
             CheckQuorum();
         }
 
-        if (_role == RaftRole.Leader && _now >= _ownDiskDeadline)
+        if (_role == RaftRole.Leader
+            && (_now >= _ownDisk.Deadline || _ownDisk.Hangs(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
         {
             HandOver();
             BecomeFollower(_term);
@@ -278,7 +279,7 @@ public sealed partial class RaftNode : IConsensus
         else if (_role == RaftRole.Leader)
         {
             AdvanceCommit();
-            WatchOwnDisk();
+            _ownDisk.Compare(_durability.DurableIndex, written: default, _now);
         }
     }
 

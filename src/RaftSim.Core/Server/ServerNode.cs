@@ -405,7 +405,7 @@ public sealed class ServerNode
 
         _followerReads.Advance(now);
         _snapshots.DoWhatIsDue(now);
-        _log.Flush();
+        _log.Flush(_snapshots.IsStubOwed);
         HandleLogEvents(now);
     }
 

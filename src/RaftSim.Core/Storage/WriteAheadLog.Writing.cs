@@ -68,7 +68,7 @@ public sealed partial class WriteAheadLog
     // Decides what to write next. No other method does.
     private void Advance()
     {
-        if (_phase != Phase.Open || _flushing || _refused.Count > 0 || _activation != Activation.None)
+        if (_phase != Phase.Open || IsHeld || _flushing || _refused.Count > 0 || _activation != Activation.None)
         {
             return;
         }

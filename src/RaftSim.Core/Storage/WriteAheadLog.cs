@@ -162,6 +162,9 @@ public sealed partial class WriteAheadLog
         _recovered ?? throw new InvalidOperationException(
             "the recovered state is available only between opening and the first append");
 
+    /// <summary>While this is set, batches are queued but not written.</summary>
+    internal bool IsHeld { get; set; }
+
     /// <summary>Starts reading. Throws <see cref="InvalidOperationException"/> on a second call.</summary>
     public void Open()
     {

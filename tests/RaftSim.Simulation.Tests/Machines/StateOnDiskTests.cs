@@ -1,6 +1,7 @@
 using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
 using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
@@ -52,6 +53,31 @@ public sealed class StateOnDiskTests
         Assert.Equal((4, 2), (counter.Count, counter.Applied));
         world.CloseStateMachines();
         Assert.False(Directory.Exists(counter.Folder));
+    }
+
+    // Goal: after a start from a state that is ahead of the log, the log stays until a stub replaces it. So the tools can read
+    // the folder even if a full disk delays the stub.
+    [Fact]
+    public void A_log_behind_the_state_waits_for_the_stub()
+    {
+        SimWorld world = new(seed: 1, servers: 3, new SimOptions { StateMachine = () => new DiskTallyMachine(Duration.Zero) });
+        int leader = world.AwaitLeader();
+        int follower = (leader + 1) % 3;
+        world.StallDisk(follower, Duration.Seconds(60));
+        world.Commit(leader, "in no file of the log");
+        world.Commit(leader, "nor is this");
+        world.RunFor(Duration.Seconds(3));
+        world.Crash(follower);
+        world.FillDisk(follower, isFull: true);
+
+        world.Restart(follower);
+        world.RunFor(Duration.Seconds(3));
+
+        Assert.NotEqual(LogIndex.Zero, world.Status(follower).LogStart.Index);
+        Assert.Null(new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
+        world.FillDisk(follower, isFull: false);
+        world.Commit(leader, "written");
+        Assert.True(world.RunUntil(() => world.Status(follower).DurableIndex >= world.Committed, Duration.Seconds(15)));
     }
 
     // Goal: a correct store with real files passes under all faults, and leaves no folder behind.

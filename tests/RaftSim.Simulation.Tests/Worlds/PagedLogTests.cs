@@ -31,6 +31,28 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => CountOf(world, follower) == Commands, _patience));
     }
 
+    // Goal: a leader with a hanging disk is replaced although no follower can get ahead of it, because the entries that they
+    // need next are only on that disk.
+    [Fact]
+    public void A_leader_that_cannot_read_its_log_steps_down()
+    {
+        SimWorld world = WorldOf(new SimOptions());
+        int leader = world.AwaitLeader();
+        int[] followers = [(leader + 1) % 3, (leader + 2) % 3];
+        Array.ForEach(followers, follower => world.StallBulk(leader, follower, isStalled: true));
+        for (int i = 0; i < Commands; i++)
+        {
+            world.Propose(leader, new byte[100]);
+        }
+
+        Assert.True(world.RunUntil(() => world.Node(leader).Raft!.UnloadedThrough > world.Committed, _patience));
+        world.StallDisk(leader, Duration.Seconds(600));
+        world.RunFor(Duration.Milliseconds(500));
+        Array.ForEach(followers, follower => world.StallBulk(leader, follower, isStalled: false));
+
+        Assert.True(world.RunUntil(() => world.Leader is int next && next != leader, _patience));
+    }
+
     // Goal: servers start without loading their logs, and the first read still sees every command.
     [Fact]
     public void A_read_after_a_restart_waits_until_the_log_is_applied()

@@ -69,7 +69,9 @@ public sealed class PinnedSeedTests
     [InlineData(1900004417)] // An old release asks to join in the moment of its upgrade.
     [InlineData(1900007576)] // The target of a transfer is removed meanwhile.
     [InlineData(1900008347)] // The check of a restore, which has no time limit, is lost on its way to the leader.
+    [InlineData(1900008928)] // A leader's disk hangs while its only follower needs entries from it.
     [InlineData(1900010365)] // A lease rests on the promise of a server that was wiped since.
+    [InlineData(1900014008)] // A server starts on a full disk from a state that is ahead of its log.
     public void A_default_world_that_failed_once_succeeds(ulong seed) =>
         SimWorld.Swarm(seed).Run(Duration.Seconds(60)).RequireSuccess();
 

@@ -55,10 +55,12 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     /// <summary>Starts the group commit. Entries that the consensus has dropped are in a snapshot, so they can go.</summary>
-    public void Flush()
+    /// <param name="waitsForStub">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
+    public void Flush(bool waitsForStub)
     {
+        _wal.IsHeld = waitsForStub;
         LogIndex start = self.Raft.LogStart.Index;
-        if (start > _released)
+        if (start > _released && !waitsForStub)
         {
             _released = start;
             _wal.Release(start);

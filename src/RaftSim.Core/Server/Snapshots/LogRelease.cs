@@ -10,6 +10,8 @@ namespace RaftSim.Server;
 // 3. Another server receives a stub. Only a snapshot that this run has taken or fetched is sent.
 // 4. A follower never catches up. The snapshot and the log after it are kept until the follower has them, unless that log costs
 //    more than two snapshots.
+// 5. The stored log begins after the stored snapshot, which tools report as damage. If a start finds the state ahead of the log,
+//    the log is not written until the stub is. That stub waits for nothing that needs more entries, such as the end of a restore.
 
 /// <summary>
 /// Decides which snapshot a server with a state on disk stores. Usually that is a stub, which has only the cluster's own state
@@ -46,6 +48,11 @@ internal sealed class LogRelease(
                 + $"restore {restore.Name} ends: if the majority needs that server, restart {self.Options.Name}", self.Id);
         }
 
+        if (taker.IsStubOwed && taker.IsIdle(now))
+        {
+            BeginStub(checkpoints.Durable!);
+        }
+
         if (!taker.IsFree(now))
         {
             return;
@@ -59,9 +66,7 @@ internal sealed class LogRelease(
         }
         else if (NextStub(now) is { } stub)
         {
-            (_next, _storedAt) = (null, stub.Bytes);
-            sender.Withdraw();
-            taker.BeginStub(stub.Checkpoint);
+            BeginStub(stub);
         }
     }
 
@@ -77,6 +82,13 @@ internal sealed class LogRelease(
         }
 
         _isForOther = false;
+    }
+
+    private void BeginStub(Checkpoints.Mark stub)
+    {
+        (_next, _storedAt) = (null, stub.Bytes);
+        sender.Withdraw();
+        taker.BeginStub(stub.Checkpoint);
     }
 
     private Checkpoints.Mark? NextStub(MonoTime now)

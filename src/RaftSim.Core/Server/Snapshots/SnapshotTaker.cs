@@ -27,6 +27,9 @@ internal sealed class SnapshotTaker(
     /// <summary>The latest stub that was begun.</summary>
     public SnapshotId Stub { get; private set; }
 
+    /// <summary>Whether the log begins after the stored snapshot, because a start found the state on disk ahead of both.</summary>
+    public bool IsStubOwed => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
+
     // After an operator's restore, the log contains the whole state once more.
     private bool IsWanted => _isDamaged || applier.Restores.Completed != _restoresSaved;
 
@@ -49,8 +52,10 @@ internal sealed class SnapshotTaker(
     }
 
     /// <summary>Whether a snapshot can be begun.</summary>
-    public bool IsFree(MonoTime now) => !_takesNone && _taking is null && !applier.IsAdopting && !applier.Gate.IsHolding
-        && applier.Restores.Current is null && now >= _notBefore;
+    public bool IsFree(MonoTime now) => IsIdle(now) && !_takesNone && !applier.Gate.IsHolding && applier.Restores.Current is null;
+
+    /// <summary>Whether a stub can be begun. It needs nothing of the state machine.</summary>
+    public bool IsIdle(MonoTime now) => _taking is null && !applier.IsAdopting && now >= _notBefore;
 
     /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>
     public void BeginStub(StateCheckpoint checkpoint)
@@ -108,7 +113,7 @@ internal sealed class SnapshotTaker(
     public void HandleFullDisk(MonoTime now)
     {
         LogIndex through = _taking!.Through;
-        _notBefore = now + _retry;
+        _notBefore = now + (IsStubOwed ? DurableLog.SpaceRetry : _retry);
         Abandon();
         events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
             $"no snapshot of index {through} was taken: the disk is full");

@@ -47,6 +47,9 @@ internal sealed class Snapshots
     /// <summary>The cluster of the recovered state; none if there is no such state.</summary>
     public ClusterId StoredCluster => _installer.RecoveredCluster;
 
+    /// <inheritdoc cref="SnapshotTaker.IsStubOwed"/>
+    public bool IsStubOwed => _taker.IsStubOwed;
+
     public MonoTime NextDeadline =>
         MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Copies.NextDeadline, _checkpoints.NextDeadline));
 

@@ -1,0 +1,41 @@
+namespace RaftSim.Raft;
+
+// Deviation: the paper has no rule for a leader with a disk that hangs while its heartbeats still go out. Stepping down is always
+// safe, so only liveness could break, by a leader that is deposed too readily.
+
+/// <summary>Decides when a leader steps down because of its own disk. Each term has a new one.</summary>
+internal sealed class OwnDiskWatch(Duration electionTimeout)
+{
+    // Without proof that another disk is faster, only a disk that hangs is a reason, and not one that is busy with a snapshot.
+    private const int HangTimeouts = 5;
+
+    // The highest index that another voter has reported as written, and what this disk must have written by the deadline.
+    private LogIndex _mostWritten;
+    private LogIndex _mark;
+
+    private (LogIndex Durable, MonoTime Since)? _holdUp;
+
+    /// <summary>When the leader steps down, because another voter has been ahead of its disk for an election timeout.</summary>
+    public MonoTime Deadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Compares the leader's disk with what another voter has written, if one has reported something.</summary>
+    public void Compare(LogIndex durable, LogIndex written, MonoTime now)
+    {
+        _mostWritten = LogIndex.Max(_mostWritten, written);
+        if (Deadline == MonoTime.Never || durable >= _mark)
+        {
+            _mark = _mostWritten;
+            Deadline = durable < _mostWritten ? now + electionTimeout : MonoTime.Never;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the disk has held up the majority for too long without a write. Voters that wait for entries or a snapshot
+    /// from that disk can never get ahead of it.
+    /// </summary>
+    public bool Hangs(LogIndex durable, bool holdsUpMajority, MonoTime now)
+    {
+        _holdUp = !holdsUpMajority ? null : _holdUp?.Durable == durable ? _holdUp : (durable, now);
+        return now - _holdUp?.Since >= electionTimeout * HangTimeouts;
+    }
+}
