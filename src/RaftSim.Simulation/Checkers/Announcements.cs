@@ -147,7 +147,7 @@ internal sealed class Announcements(SimWorld world) : IChecker
             ServerId self = status.Self;
             IEnumerable<ServerAddress> members =
                 status.Configuration.Servers.ToArray().Where(one => one.Id != self).Select(static one => one.Address);
-            foreach (ServerAddress address in listed.Concat(members).Where(address => address != speaker.Options.Address))
+            foreach (ServerAddress address in listed.Concat(members).Where(one => !one.IsSameAs(speaker.Options.Address)))
             {
                 RequireSent(server, address, "is due one, because there is no leader");
             }

@@ -7,6 +7,7 @@ public sealed record FaultPlan
 {
     private const int AmbushPerMille = 400;
     private const int TightSpotPerMille = 500;
+    private const int MeetingPerMille = 500;
     private const int OperatorPerMille = 300;
     private const int PolicyPerMille = 500;
 
@@ -70,12 +71,14 @@ public sealed record FaultPlan
 
         // Ambushes find the most defects, so quiet worlds have them as often as others. Faults aimed at zones and
         // upgrades strike only where these exist. The procedures of operators achieve little in a storm.
+        // Meetings have many endings, and do not disturb the world.
         return
         [
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, kind switch
             {
                 FaultKind.Ambush => AmbushPerMille,
                 FaultKind.TightSpot => TightSpotPerMille,
+                FaultKind.Strangers => MeetingPerMille,
                 FaultKind.Tokens or FaultKind.Save or FaultKind.Restore or FaultKind.Recovery or FaultKind.OldRelease
                     or FaultKind.Upgrade => OperatorPerMille,
                 _ => IsAboutPolicy(kind) ? PolicyPerMille : perMille,

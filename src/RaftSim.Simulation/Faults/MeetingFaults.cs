@@ -10,8 +10,11 @@ internal static class MeetingFaults
     private static void Strike(FaultStrike strike)
     {
         Prng random = strike.Draw.Stream();
-        (int visit, int chore) = ((int)random.Below((ulong)Visits.All.Length), (int)random.Below((ulong)Chores.All.Length));
-        Meeting.Run(strike.World, new MeetingPlace(random), visit, chore);
+        int ending = (int)random.Below((ulong)Meeting.Endings.Length);
+
+        // Chores are fewer than endings, and cost more.
+        int? chore = random.Chance(1, 2) ? (int)random.Below((ulong)Chores.All.Length) : null;
+        Meeting.Run(strike.World, new MeetingPlace(random), ending, chore);
         strike.Fired();
     }
 }

@@ -172,19 +172,12 @@ internal sealed class Chores(MeetingPlace place)
     // Upgraded servers send it no command. One that it accepts itself is ignored by all, with a warning.
     private void LetOldServerLead(int upgraded)
     {
-        Transfer(Leader, _follower);
+        place.Transfer(Leader, _follower);
         RequireTooSoon(upgraded, MeetingPlace.Note("too soon"));
         place.Expect(ReasonCode.CommandRefused);
         place.Ask<CommandReply>(_follower, MeetingPlace.Note("ignored"));
         place.AwaitRefusal(upgraded, EventAction.None, ReasonCode.CommandRefused, place.Interval);
-        Transfer(_follower, Leader);
-    }
-
-    // The servers announce themselves to the new leader within an interval, and it answers.
-    private void Transfer(int from, int to)
-    {
-        place.Ask<TransferLeadershipReply>(from, new TransferLeadershipRequest(_world.Status(to).Self.Value, null));
-        _world.RunFor(place.Interval + _atOnce);
+        place.Transfer(_follower, Leader);
     }
 
     private void RequireTooSoon(int server, ProposeRequest command)

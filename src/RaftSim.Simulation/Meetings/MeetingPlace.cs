@@ -1,4 +1,5 @@
 using System.Text;
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -21,7 +22,7 @@ internal sealed class MeetingPlace : IChecker
     private const int AnnouncementsPerSecondMax = 60;
 
     private readonly ServerOptions[] _usual;
-    private readonly List<(int Server, int Incarnation, ServerEvent Event)> _events = [];
+    private readonly PerServer<(int Incarnation, List<ServerEvent> Raised)> _events = new(_ => (0, []));
     private readonly List<ReasonCode> _expected = [];
     private readonly PerServer<(long Second, int Count)> _announced = new(_ => default);
 
@@ -54,13 +55,13 @@ internal sealed class MeetingPlace : IChecker
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        (int, int, ServerEvent) seen = (server, World.At(server).Incarnation, raised);
-        if (raised.Kind == ServerEventKind.Refused && (!_expected.Contains(raised.Code.Reason) || _events.Contains(seen)))
+        List<ServerEvent> earlier = EventsOf(server);
+        if (raised.Kind == ServerEventKind.Refused && (!_expected.Contains(raised.Code.Reason) || earlier.Contains(raised)))
         {
             throw new ViolationException(Name, $"server {server} reports a refusal again, or without a cause: {raised.Text}");
         }
 
-        _events.Add(seen);
+        earlier.Add(raised);
     }
 
     /// <inheritdoc/>
@@ -93,6 +94,29 @@ internal sealed class MeetingPlace : IChecker
         Await(() => World.At(server).IsObserved, Soon, $"server {server} does not start");
     }
 
+    /// <summary>Gives a server that is down a copy of the data folder of another one.</summary>
+    public void CopyFolder(int from, int to) => World.At(to).Disk.CopyFrom(World.At(from).Disk, Random);
+
+    /// <summary>Changes the settings of autopilot, through server 0.</summary>
+    public void Configure(AutopilotConfig config) => Ask<SetAutopilotConfigReply>(0, new SetAutopilotConfigRequest(config, null));
+
+    /// <summary>Moves leadership, and waits until the servers have announced themselves to the new leader.</summary>
+    public void Transfer(int from, int to)
+    {
+        Ask<TransferLeadershipReply>(from, new TransferLeadershipRequest(World.Status(to).Self.Value, null));
+        World.RunFor(Interval + Soon);
+    }
+
+    /// <summary>Replaces all announcements from now on. The function also gets the sender and the receiver.</summary>
+    public void AlterAnnouncements(Func<int, ServerAddress, Announcement, Announcement> change) =>
+        World.Network.Alter = (from, sent) => sent.Message.Body is Announcement said
+            ? sent with { Message = ServerMessage.Of(change(from, sent.ToAddress, said)) }
+            : sent;
+
+    /// <summary>Replaces the stats of a server from now on.</summary>
+    public void AlterStats(int server, Func<StatsReply, StatsReply> change) => World.Network.Alter = (from, sent) =>
+        from == server && sent.Message.Body is StatsReply reply ? sent with { Message = ServerMessage.Of(change(reply)) } : sent;
+
     /// <summary>Lets a random time pass, so that the timers of the servers are in any phase.</summary>
     public void Idle() => World.RunFor(new Duration((long)Random.Below((ulong)Interval.Nanos)));
 
@@ -104,12 +128,33 @@ internal sealed class MeetingPlace : IChecker
 
     /// <summary>Returns whether a server has raised an event since its last start.</summary>
     public bool HasReported(int server, EventAction action, EventPhase phase, ReasonCode reason = ReasonCode.None) =>
-        _events.Exists(one => (one.Server, one.Incarnation) == (server, World.At(server).Incarnation)
-            && one.Event.Code == new EventCode(action, phase, reason));
+        HasReported(server, new(action, phase, reason), "");
+
+    /// <summary>Returns whether a server has raised an event with some words since its last start.</summary>
+    public bool HasReported(int server, EventCode code, string words) => CountReports(server, code, words) > 0;
+
+    /// <summary>Returns how many events with a code and some words a server has raised since its last start.</summary>
+    public int CountReports(int server, EventCode code, string words = "")
+    {
+        int count = 0;
+        foreach (ServerEvent one in EventsOf(server))
+        {
+            count += one.Code == code && one.Text.Contains(words, StringComparison.Ordinal) ? 1 : 0;
+        }
+
+        return count;
+    }
 
     /// <summary>Returns how many events of a kind a server has raised since its last start.</summary>
-    public int CountEvents(int server, ServerEventKind kind) =>
-        _events.Count(one => (one.Server, one.Incarnation, one.Event.Kind) == (server, World.At(server).Incarnation, kind));
+    public int CountEvents(int server, ServerEventKind kind) => TextsOf(server, kind).Count();
+
+    /// <summary>Returns the texts of those events.</summary>
+    public IEnumerable<string> TextsOf(int server, ServerEventKind kind) =>
+        EventsOf(server).Where(one => one.Kind == kind).Select(static one => one.Text);
+
+    /// <summary>Requires that a server raises an event with some words in time, or has done so.</summary>
+    public void AwaitReport(int server, EventCode code, string words, Duration within) =>
+        Await(() => HasReported(server, code, words), within, $"server {server} does not report \"{words}\" as {code}");
 
     /// <summary>Requires that a server reports a refusal in time, or has done so.</summary>
     public void AwaitRefusal(int server, EventAction action, ReasonCode reason, Duration within) => Await(
@@ -123,6 +168,11 @@ internal sealed class MeetingPlace : IChecker
     public bool IsConfigured(int server, int by) =>
         World.At(by).Status.Configuration.TryFind(World.At(server).Status.Self, out ConfiguredServer member)
         && member.Disk == World.DiskOf(server);
+
+    /// <summary>Returns whether the configuration of a server has another one at its present address.</summary>
+    public bool IsInPlace(int server, int by) =>
+        World.At(by).Status.Configuration.TryFind(World.At(server).Status.Self, out ConfiguredServer member)
+        && member.Address == World.AddressOf(server);
 
     /// <summary>Returns whether a server has no log.</summary>
     public bool IsEmpty(int server) => World.At(server).Status.LastIndex == LogIndex.Zero;
@@ -144,6 +194,15 @@ internal sealed class MeetingPlace : IChecker
         return (TReply)reply;
     }
 
+    /// <summary>Returns the explanation of a leader's autopilot.</summary>
+    public AutopilotExplanation Explain(int leader) =>
+        Ask<AutopilotExplanationReply>(leader, new GetAutopilotExplanationRequest()).Explanation;
+
+    /// <summary>Requires that a reply is an error with some words.</summary>
+    public void RequireError(ServerReply? reply, string words) => Require(
+        reply is ErrorReply error && error.Text.Contains(words, StringComparison.Ordinal),
+        $"the answer is {reply?.ToString() ?? "missing"}, not an error with \"{words}\"");
+
     /// <summary>Runs the world until something is true, which must be in time.</summary>
     public void Await(Func<bool> condition, Duration within, string otherwise) =>
         Require(World.RunUntil(condition, within), $"{otherwise} within {within}");
@@ -157,5 +216,11 @@ internal sealed class MeetingPlace : IChecker
         {
             World.Fail(Name, otherwise);
         }
+    }
+
+    private List<ServerEvent> EventsOf(int server)
+    {
+        int incarnation = World.At(server).Incarnation;
+        return (_events[server] = _events[server].Incarnation == incarnation ? _events[server] : (incarnation, [])).Raised;
     }
 }

@@ -40,8 +40,26 @@ internal static class Naming
             place.Require(new ServerChoice(text, [nameless, .. labels], toRemove: true).IsUnknown, $"\"{text}\" means a server");
         }
 
+        RequireOffers(place, [nameless, .. labels]);
+
         void Means(string text, ServerLabel? meant, ServerChoice choice) => place.Require(
             choice.Server == meant && !choice.IsUnknown,
             $"{text} means {choice.Server?.Id ?? "none"}, not {meant?.Id ?? "several"}");
+    }
+
+    // An error offers only texts that mean one server each: its name if that is enough, otherwise its id.
+    private static void RequireOffers(MeetingPlace place, ServerLabel[] labels)
+    {
+        string problem = new ServerChoice("absent", labels).Problem;
+        IEnumerable<string> offers = labels.Select(label => label.Node.Split('.') is [var name, _]
+            && labels.Count(other => other.Node.Equals(label.Node, StringComparison.Ordinal)) == 1
+                ? name
+                : $"{label.Id} at {label.Address}");
+        place.Require(problem.Split("no such server; the servers are ") is [_, var list]
+            && new SortedSet<string>(offers, StringComparer.Ordinal).SetEquals(list.Split(", ")), $"the error is {problem}");
+        problem = new ServerChoice(labels[1].Node, labels, toRemove: true).Problem;
+        place.Require(problem.Contains($"{labels[0].Address} (name unknown)", StringComparison.Ordinal)
+            && problem.Contains($"{labels[1].Address} ({labels[1].Node.Split('.')[0]})", StringComparison.Ordinal),
+            $"the error is {problem}");
     }
 }

@@ -214,13 +214,10 @@ internal sealed class Visits(MeetingPlace place)
         place.Await(() => Array.Exists(moved, Leads), place.FailureTimeout * 4, "the servers that have moved elect no leader");
         int leader = Array.Find(moved, Leads);
         place.Forbid(() => !place.IsConfigured(away, leader), place.FailureTimeout - _soon, "a member is removed too soon");
-        place.Await(() => !place.IsConfigured(away, leader) && Array.TrueForAll(moved, IsInPlace), place.Interval,
-            "the configuration does not get the new addresses");
+        place.Await(() => !place.IsConfigured(away, leader) && Array.TrueForAll(moved, one => place.IsInPlace(one, one)),
+            place.Interval, "the configuration does not get the new addresses");
 
         bool Leads(int server) => place.IsMember(server, server);
-
-        bool IsInPlace(int server) => _world.Status(server).Configuration.Servers.ToArray()
-            .Any(one => one.Id == _world.Status(server).Self && one.Address == _world.AddressOf(server));
     }
 
     private void FallSilent()

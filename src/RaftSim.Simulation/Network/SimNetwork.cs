@@ -63,6 +63,12 @@ public sealed partial class SimNetwork
     /// </summary>
     public Func<int, int, Envelope, Verdict>? Rule { get; set; }
 
+    /// <summary>Replaces what a server sends, as if it ran another release or had another state.</summary>
+    internal Func<int, Envelope, Envelope>? Alter { get; set; }
+
+    /// <summary>Whether transports report that a name has another record to try. Otherwise each has one.</summary>
+    internal bool HasMoreRecords { get; set; }
+
     /// <summary>The number of messages that were sent.</summary>
     public long Sent { get; private set; }
 
@@ -349,13 +355,13 @@ public sealed partial class SimNetwork
 
     private sealed class Port(SimNetwork network, int server) : ITransport
     {
-        public bool TrySend(in Envelope envelope) => network.Send(server, envelope);
+        public bool TrySend(in Envelope envelope) =>
+            network.Alter is { } alter ? network.Send(server, alter(server, envelope)) : network.Send(server, envelope);
 
-        // Each simulated address has one record.
         public bool Reroute(ServerAddress address)
         {
             network.Rerouted?.Invoke(server, address);
-            return false;
+            return network.HasMoreRecords;
         }
     }
 

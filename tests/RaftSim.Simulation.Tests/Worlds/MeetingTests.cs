@@ -8,19 +8,19 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the meetings of servers in a world of their own, and their judge.</summary>
 public sealed class MeetingTests
 {
-    public static TheoryData<int> EveryVisit => [.. Enumerable.Range(0, Visits.All.Length)];
+    public static TheoryData<int> EveryEnding => [.. Enumerable.Range(0, Meeting.Endings.Length)];
 
-    // Goal: the servers keep their promises in every chore and visit. The world that asks for it does not change.
+    // Goal: the servers keep their promises in every chore and ending. The world that asks for it does not change.
     [Theory]
-    [MemberData(nameof(EveryVisit))]
-    public void Servers_keep_their_promises(int visit)
+    [MemberData(nameof(EveryEnding))]
+    public void Servers_keep_their_promises(int ending)
     {
         SimWorld origin = new(seed: 1);
         long events = origin.Events;
         for (int key = 1; key <= Repeats.Of(3, 100); key++)
         {
-            int chore = (key + visit) % Chores.All.Length;
-            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(visit).Stream()), visit, chore);
+            int? chore = key % 3 == 0 ? null : (key + ending) % Chores.All.Length;
+            Meeting.Run(origin, new MeetingPlace(new Draw((ulong)key).At(ending).Stream()), ending, chore);
         }
 
         Assert.Equal(events, origin.Events);
