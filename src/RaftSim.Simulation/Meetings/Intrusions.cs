@@ -30,8 +30,8 @@ internal sealed class Intrusions(MeetingPlace place)
         Func<Envelope, Envelope>[] changes =
         [
             static sent => sent with { Cluster = new(1, 1) },
-            static sent => sent with { From = new("another") },
-            static sent => sent with { Message = ServerMessage.Of(sent.Message.Raft with { To = new("another") }) },
+            static sent => sent with { From = new("Another") },
+            static sent => sent with { Message = ServerMessage.Of(sent.Message.Raft with { To = new("Another") }) },
         ];
         foreach (Func<Envelope, Envelope> change in changes)
         {
