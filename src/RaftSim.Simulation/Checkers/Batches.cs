@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks the way of requests from their callers to one running server, and of the replies back. Each request arrives once, in
-/// the order of the calls, and waits only for a documented reason. Source: docs/ARCHITECTURE.md, Threads.
+/// the order of the calls, and waits exactly for the documented reasons. Source: docs/ARCHITECTURE.md, Threads.
 /// </summary>
 /// <param name="server">The number of the server.</param>
 /// <param name="fullBatch">The number of commands that do not wait for earlier ones.</param>
@@ -19,27 +19,56 @@ internal sealed class Batches(int server, int fullBatch)
     // The callers that wait for a reply, and whether the request of each is a command that the server has.
     private readonly Lookup<ulong, bool> _open = new();
     private int _underWay;
-    private bool _mayWait;
+    private int _commands;
+    private int _watches;
+    private bool _mustWait;
 
-    /// <summary>Records a call.</summary>
+    // How many of the first waiting requests have a reason to go to the server.
+    private int _released;
+
+    /// <summary>Checks a call. Callers that only watch are no load.</summary>
     /// <param name="request">The request.</param>
+    /// <param name="route">How it goes to the server.</param>
     /// <param name="mayGather">Whether it is allowed to wait for others.</param>
     /// <param name="isPoolBusy">Whether work waits for the thread pool.</param>
     /// <param name="now">The time.</param>
-    public void Called(SimRequest request, bool mayGather, bool isPoolBusy, MonoTime now)
+    public void Called(SimRequest request, CallRoute route, bool mayGather, bool isPoolBusy, MonoTime now)
     {
         RequireTimely(now);
-        _mayWait = mayGather && request.Request is (ProposeRequest or QueryRequest) && (isPoolBusy || _open.Count > 0);
+        bool isAlone = _open.Count == _watches;
+        CallRoute due = request.Request switch
+        {
+            ProposeRequest when mayGather && (isPoolBusy || _commands > 0) => CallRoute.Held,
+            QueryRequest when mayGather && (isPoolBusy || !isAlone) => CallRoute.Deferred,
+            _ => isAlone ? CallRoute.Alone : CallRoute.Posted,
+        };
+        if (route != due)
+        {
+            throw Violation($"request {request.Id} is treated as {route}, but must be treated as {due}");
+        }
+
+        // A query releases the commands before it, and joins their round.
+        _mustWait = route == CallRoute.Held || (route == CallRoute.Deferred && _waiting.Count == 0);
         _waiting.Enqueue((request, now));
+        _released = route == CallRoute.Held ? _released : _waiting.Count;
         _open.Add(request.Id, false);
+        Tally(request, 1);
     }
 
-    /// <summary>Checks the end of the latest call: only a command or a query that is not alone may still wait.</summary>
-    public void Returned()
+    /// <summary>Records an input that does not wait, and so releases all requests before it.</summary>
+    public void Released() => _released = _waiting.Count;
+
+    /// <summary>Checks the end of the latest call: exactly a command or a query that is not alone still waits.</summary>
+    public void Returned(CallRoute route)
     {
-        if (!_mayWait && _waiting.Count > 0)
+        if (route is CallRoute.Alone or CallRoute.Posted && _waiting.Count > 0)
         {
             throw Violation($"request {_waiting.Last().Request.Id} waits although it is alone, or neither command nor query");
+        }
+
+        if (_mustWait && _waiting.Count == 0)
+        {
+            throw Violation("a request that is not alone does not wait for others");
         }
     }
 
@@ -55,6 +84,11 @@ internal sealed class Batches(int server, int fullBatch)
                 + (isStop ? "the request to stop" : $"something else as request {input.Number}"));
         }
 
+        if (next is not null)
+        {
+            RequireReason(next, now - first.Since);
+        }
+
         if (next is { Request: ProposeRequest } && _open.Contains(next.Id))
         {
             _open[next.Id] = true;
@@ -67,6 +101,7 @@ internal sealed class Batches(int server, int fullBatch)
     {
         bool isOpen = _open.TryTake(request.Id, out bool isUnderWay);
         _underWay -= isUnderWay ? 1 : 0;
+        Tally(request, isOpen ? -1 : 0);
         if (caller != (isOpen ? request : null))
         {
             throw Violation($"the end of request {request.Id} reached {(caller is null ? "no caller" : $"caller {caller.Id}")}");
@@ -100,6 +135,24 @@ internal sealed class Batches(int server, int fullBatch)
         {
             throw Violation($"{_open.Count} callers have no reply after the stop");
         }
+    }
+
+    private void Tally(SimRequest request, int change)
+    {
+        _commands += request.Request is ProposeRequest ? change : 0;
+        _watches += request.Request is WaitRequest ? change : 0;
+    }
+
+    // A batch leaves when it has as many commands as there are callers of commands, so that none is under way.
+    private void RequireReason(SimRequest leaving, Duration waited)
+    {
+        int batch = _waiting.Count + 1;
+        if (_released == 0 && waited < _waitMax && batch < Math.Min(_commands, fullBatch))
+        {
+            throw Violation($"request {leaving.Id} leaves after {waited} in a batch of {batch}, while others are under way");
+        }
+
+        _released = (_released == 0 ? batch : _released) - 1;
     }
 
     private void RequireTimely(MonoTime now)

@@ -13,8 +13,6 @@ internal sealed class SessionAttempts(int servers, Duration repeatFor, MonoTime 
 {
     public const string Name = "session-calls";
 
-    private static readonly Duration _pauseMax = Duration.Seconds(1);
-
     private int _failures;
     private int _denials;
     private bool _mayBeDone;
@@ -38,9 +36,11 @@ internal sealed class SessionAttempts(int servers, Duration repeatFor, MonoTime 
             throw Violation($"with {servers} servers asks number {server} after a failure at number {_server}");
         }
 
-        if (_failures > 0 && !_isClosing && (now == _failedAt || now - _failedAt > _pauseMax))
+        // The pause doubles from 20 ms up to a second.
+        Duration pause = Duration.Milliseconds(Math.Min(10 << Math.Min(_failures, 7), 1_000));
+        if (_failures > 0 && !_isClosing && now - _failedAt != pause)
         {
-            throw Violation($"pauses for {now - _failedAt} between two attempts");
+            throw Violation($"pauses for {now - _failedAt} after {_failures} attempts, not for {pause}");
         }
 
         _server = server;

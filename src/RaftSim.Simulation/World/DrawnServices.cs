@@ -1,9 +1,12 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Drills;
+using RaftSim.Simulation.Trials;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Draws the services that the built-in state machine of a world uses, and the drills that end its run.</summary>
+/// <summary>
+/// Draws the services that the built-in state machine of a world uses, and the drills and trials that end its run.
+/// </summary>
 internal static class DrawnServices
 {
     /// <summary>Returns whether a world has all faults, and neither a state machine nor callers of the user.</summary>
@@ -39,6 +42,7 @@ internal static class DrawnServices
     // A cluster whose states differ is not healthy, so that drill is the last one.
     private static IEnumerable<IChecker> DrillsOf(SimWorld world, TallyFeatures features, Draw draw)
     {
+        yield return new DrawnTrials(world, draw.At(ServiceKey.Trials));
         if (features.HasFlag(TallyFeatures.Wakes) && draw.PerMille(ServiceKey.AlarmDrill, 500))
         {
             yield return new AlarmDrill(world);
@@ -74,5 +78,6 @@ internal static class DrawnServices
         public const ushort FloodsBytes = 10;
         public const ushort DivergenceDrill = 11;
         public const ushort WholeItems = 20;
+        public const ushort Trials = 30;
     }
 }

@@ -159,6 +159,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     // Returns null if the server has stopped at the fatal command.
     private ApplyResult? ApplyOrStop(in AppliedEntry entry)
     {
+        if (server.MustFail && world.Options.FatalCommand is null)
+        {
+            return ApplyOrStayDown(entry);
+        }
+
         if (world.Options.FatalCommand is not { } fatal || !fatal.Span.SequenceEqual(entry.Payload.Span))
         {
             return Apply(_runner, entry, server.Number);
@@ -173,6 +178,19 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         catch (InvariantException) when (_runner.WayPast(entry) is { } setting)
         {
             world.RestartPast(server, setting);
+            return null;
+        }
+    }
+
+    private ApplyResult? ApplyOrStayDown(in AppliedEntry entry)
+    {
+        try
+        {
+            return _runner.Apply(entry);
+        }
+        catch (InvariantException failure)
+        {
+            world.StopWith(server, failure.Message);
             return null;
         }
     }

@@ -84,6 +84,9 @@ public sealed record SimOptions
     /// <summary>The release of the servers that do not run <see cref="UpgradedStateMachine"/> yet. Default: today's.</summary>
     internal OldRelease? OldRelease { get; init; }
 
+    /// <summary>Returns the transport that a server uses in place of the network's, by its number. Default: that one.</summary>
+    internal Func<int, ITransport, ITransport> TransportOf { get; init; } = static (_, transport) => transport;
+
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
 

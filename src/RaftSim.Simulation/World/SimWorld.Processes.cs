@@ -76,9 +76,10 @@ public sealed partial class SimWorld
         server.SkipCommands = null;
         _announcements?.Started(server.Number, options);
         server.WallClockOrigin = options.WallClockOrigin;
+        ITransport transport = Options.TransportOf(server.Number, Network.Transport(server.Number));
         Guard(server, () => server.Node = new ServerNode(
             options,
-            ReleaseOf(server)?.Filter(Network.Transport(server.Number)) ?? Network.Transport(server.Number),
+            ReleaseOf(server)?.Filter(transport) ?? transport,
             server.Disk,
             server.Apply,
             new Listener(this, server),

@@ -1,3 +1,4 @@
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
@@ -21,6 +22,14 @@ public sealed partial class SimWorld
         server.SkipCommands = setting;
         server.RestartAt = checked(Timeline.Now + _skipDowntime.Nanos);
         Timeline.Schedule(server.RestartAt, SimEventKind.Restart, server.Number, server.Incarnation);
+    }
+
+    /// <summary>Stops a server whose state machine has failed, and reports the error as its host does.</summary>
+    internal void StopWith(SimServer server, string error)
+    {
+        new Listener(this, server).Raised(new(ServerEventKind.Fatal, error) { Code = new(EventAction.Stop, EventPhase.Issued) });
+        server.Failure = null;
+        Kill(server.Number);
     }
 
     // A server may reach the skip's entry while its state machine is still on its way to the command. It then names the setting.

@@ -18,6 +18,8 @@ public sealed class CallingCheckerTests
     [InlineData("late", "has waited for")]
     [InlineData("not released", "0 commands are under way")]
     [InlineData("full", "a batch is full at 3")]
+    [InlineData("early", "in a batch of 2")]
+    [InlineData("not held", "must be treated as Held")]
     [InlineData("wrong caller", "reached caller 1")]
     [InlineData("refused at stop", "as NoLeader")]
     [InlineData("forgotten at stop", "3 callers have no reply")]
@@ -26,11 +28,11 @@ public sealed class CallingCheckerTests
         Batches batches = new(server: 0, fullBatch: 3);
         SimRequest[] calls =
             [.. Enumerable.Range(0, 4).Select(id => new SimRequest((ulong)id, 0, 1, new ProposeRequest(default), default))];
-        Call(0);
+        batches.Called(calls[0], CallRoute.Alone, mayGather: true, isPoolBusy: false, default);
         Receive(0, 0);
         Call(1);
         Call(2);
-        batches.Returned();
+        batches.Returned(CallRoute.Held);
         batches.Rests();
 
         Caught("batches", text, mistake switch
@@ -41,12 +43,14 @@ public sealed class CallingCheckerTests
             "late" => () => batches.Received(ServerInput.Requested(1, calls[1].Request), At(2) + new Duration(1)),
             "not released" => (Action)(() => batches.Ended(calls[0], calls[0])) + batches.Rests,
             "full" => (Action)(() => Call(3)) + batches.Rests,
+            "early" => () => Receive(1, 1),
+            "not held" => () => batches.Called(calls[3], CallRoute.Posted, mayGather: true, isPoolBusy: false, default),
             "wrong caller" => () => batches.Ended(calls[0], calls[1]),
             "refused at stop" => () => batches.Stopped([(calls[0], _noLeader)]),
             _ => () => batches.Stopped([]),
         });
 
-        void Call(int id) => batches.Called(calls[id], mayGather: true, isPoolBusy: false, default);
+        void Call(int id) => batches.Called(calls[id], CallRoute.Held, mayGather: true, isPoolBusy: false, default);
 
         void Receive(ulong id, int body) => batches.Received(ServerInput.Requested(id, calls[body].Request), default);
     }
@@ -56,9 +60,9 @@ public sealed class CallingCheckerTests
     public void A_lone_command_that_waits_is_detected()
     {
         Batches batches = new(server: 0, fullBatch: 3);
-        batches.Called(new SimRequest(0, 0, 1, new ProposeRequest(default), default), true, isPoolBusy: false, default);
+        batches.Called(new SimRequest(0, 0, 1, new ProposeRequest(default), default), CallRoute.Alone, true, false, default);
 
-        Caught("batches", "it is alone", batches.Returned);
+        Caught("batches", "it is alone", () => batches.Returned(CallRoute.Alone));
     }
 
     // Goal: with two callers that wait for a request, each mistake of sharing is detected.

@@ -97,6 +97,7 @@ public sealed class EveryCheckerTests
         ["token-checks"] = typeof(RecordCheckerTests),
         ["tolerance-kept"] = typeof(PolicyActsTests),
         ["transfer-answers"] = typeof(FalseAnswerTests),
+        ["trials"] = typeof(TrialTests),
         ["true-answers"] = typeof(FalseAnswerTests),
         ["true-events"] = typeof(ServerTalkTests),
         ["upgrade-ends"] = typeof(PlantedDefectTests),

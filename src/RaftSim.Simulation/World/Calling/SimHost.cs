@@ -40,12 +40,15 @@ internal sealed class SimHost
 
     private MonoTime Now => _world.Callers.Now;
 
+    /// <summary>Returns the refusal of a request if too many callers wait. Only a trial has as many.</summary>
+    public ErrorReply? Objection(ServerRequest request) => _calls.Objection(request);
+
     /// <summary>Accepts a request. Unless it may gather with others, the server receives it at once.</summary>
     public void Call(SimRequest call, bool mayGather)
     {
         _isPoolBusy = mayGather && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
-        _checker.Called(call, mayGather, _isPoolBusy, Now);
         CallRoute route = _calls.RouteOf(call.Request, mayGather);
+        _checker.Called(call, route, mayGather, _isPoolBusy, Now);
         _calls.Add(call.Id, call.Request, call);
         _world.Callers.HasBatched |= route is CallRoute.Held or CallRoute.Deferred;
         switch (route)
@@ -61,13 +64,14 @@ internal sealed class SimHost
                 break;
         }
 
-        _checker.Returned();
+        _checker.Returned(route);
         ScheduleBatchIfDue();
     }
 
     /// <summary>Passes an input to the server at once.</summary>
     public void Post(in ServerInput input)
     {
+        _checker.Released();
         _inputs.Post(input);
         RunRound();
     }

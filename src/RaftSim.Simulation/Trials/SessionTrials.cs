@@ -1,0 +1,78 @@
+using RaftSim.Server;
+using static RaftSim.Simulation.Trials.TrialCluster;
+
+namespace RaftSim.Simulation.Trials;
+
+/// <summary>Checks what client sessions remember, and that a snapshot replaces all of it.</summary>
+internal static class SessionTrials
+{
+    public static Trial[] All =>
+    [
+        new("a session gets long answers", 25, Forget),
+        new("sessions change while a follower is away", 40, ChangeUnseen),
+    ];
+
+    /// <summary>Opens a session that lasts for some seconds.</summary>
+    public static LogIndex Open(TrialCluster cluster, int seconds = 60) =>
+        cluster.Ask<SessionReply>(Leader, new OpenSessionRequest(Duration.Seconds(seconds))).Session;
+
+    public static ProposeRequest Numbered(LogIndex session, ulong number, ulong oldest, string note = "note") =>
+        Note(note) with { Session = new SessionNumber(session, number, oldest) };
+
+    // A session remembers 1 MiB of the answers that are still open, and always the newest one.
+    private static void Forget(TrialCluster cluster)
+    {
+        const string Half = TrialMachine.Half;
+        cluster.Form(servers: 1);
+        LogIndex session = Open(cluster);
+
+        // Each step has the number of notes in its answer; 0 if that is forgotten.
+        (ulong Number, ulong Oldest, string Note, int Notes)[] steps =
+        [
+            (1, 1, Half, 1), (2, 2, Half, 2), (3, 2, Half, 3), (2, 2, Half, 2), (5, 4, Half, 4), (6, 4, TrialMachine.Huge, 5),
+            (6, 4, Half, 5), (5, 4, Half, 0), (5, 5, Half, 0), (4, 4, Half, 0),
+        ];
+        foreach ((ulong number, ulong oldest, string note, int notes) in steps)
+        {
+            ServerReply reply = cluster.Ask<ServerReply>(Leader, Numbered(session, number, oldest, note));
+            bool isRight = reply is CommandReply done
+                ? TrialMachine.CountIn(done.Result) == notes
+                : notes == 0 && reply is ErrorReply { Reason: ReasonCode.NumberForgotten };
+            Require(isRight, $"number {number} with {oldest} as the oldest open one gets {reply}");
+        }
+
+        cluster.Ask<DoneReply>(Leader, new KeepSessionRequest(session, OldestOpen: 7));
+        int bytes = cluster.Save().Content.Length;
+        Require(bytes < 1_000, $"all answers of a session are given up, but a saved state has {bytes} bytes");
+    }
+
+    // One session is closed, and one outlives the end that the follower knew.
+    private static void ChangeUnseen(TrialCluster cluster)
+    {
+        cluster.Form(static options => options with { SnapshotEntries = 4, TrailingEntries = 0 });
+        (LogIndex closed, LogIndex kept) = (Open(cluster), Open(cluster, seconds: 1));
+        cluster.World.RunFor(Soon);
+        cluster.Loses = (_, to, _) => to == cluster.Follower;
+        cluster.Ask<DoneReply>(Leader, new CloseSessionRequest(closed));
+        for (Duration end = cluster.World.Now + Duration.Seconds(3); cluster.World.Now < end; cluster.World.RunFor(Soon))
+        {
+            cluster.Ask<DoneReply>(Leader, new KeepSessionRequest(kept));
+        }
+
+        cluster.Loses = null;
+        cluster.Await(() => cluster.MachineOf(cluster.Follower).Restores.Count > 0, Soon, "the follower restores no snapshot");
+        cluster.Ask<ErrorReply>(Leader, Numbered(closed, 1, 1));
+        cluster.Ask<CommandReply>(Leader, Numbered(kept, 1, 1));
+        cluster.RequireNotes(1);
+        RequireRestored(cluster, RestoreReason.Leader, cluster.MachineOf(cluster.Follower).Restores[0].Index);
+        cluster.World.RunFor(AtOnce);
+        LogIndex snapshot = cluster.World.Node(cluster.Follower).Raft!.Status.Snapshot.Index;
+        cluster.Restart(cluster.Follower);
+        cluster.RequireNotes(1);
+        RequireRestored(cluster, RestoreReason.Start, snapshot);
+    }
+
+    private static void RequireRestored(TrialCluster cluster, RestoreReason reason, LogIndex index) => Require(
+        cluster.MachineOf(cluster.Follower).Restores is [var first, ..] && first == (index, reason),
+        $"the state machine is not notified of the restore of index {index}, with the reason {reason}");
+}

@@ -1,0 +1,237 @@
+using System.Text;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Trials;
+
+/// <summary>
+/// The world of a <see cref="Trial"/>, and what its script does to it. Every message takes one <see cref="Hop"/>, disks and state
+/// machines are much faster, and clocks are exact. So a caller's time shows how many messages it has waited for.
+/// </summary>
+/// <param name="origin">The world whose trace and hash include the trial.</param>
+/// <param name="random">Decides the variant of the script.</param>
+internal sealed class TrialCluster(SimWorld origin, Prng random) : IChecker
+{
+    public const string Name = "trials";
+
+    /// <summary>The server that leads at first.</summary>
+    public const int Leader = 0;
+
+    private readonly PerServer<List<ServerEvent>> _events = new(_ => []);
+
+    /// <inheritdoc/>
+    string IChecker.Name => Name;
+
+    public static Duration Hop => Duration.Milliseconds(1);
+
+    /// <summary>Enough for a few round trips, and far less than the time between two heartbeats.</summary>
+    public static Duration AtOnce => Hop * 12;
+
+    /// <summary>Enough for a server to catch up after lost messages or a start.</summary>
+    public static Duration Soon => Duration.Milliseconds(400);
+
+    /// <summary>The linearizable query for the number of notes.</summary>
+    public static QueryRequest Count => new(default);
+
+    public SimWorld Origin => origin;
+
+    public Prng Random => random;
+
+    /// <summary>The world, after <see cref="Form"/>.</summary>
+    public SimWorld World { get; private set; } = null!;
+
+    /// <summary>One of the two followers of a cluster of three.</summary>
+    public int Follower { get; } = 1 + (int)random.Below(2);
+
+    /// <summary>The other follower.</summary>
+    public int Other => 3 - Follower;
+
+    public int[] Servers => [.. Enumerable.Range(0, World.ServerCount)];
+
+    public ServerOptions Options => World.At(Leader).Options;
+
+    public Term FirstTerm { get; private set; }
+
+    /// <summary>The only server whose election timeout can start an election.</summary>
+    public int Candidate { get; set; } = Leader;
+
+    /// <summary>Selects the messages that are lost, by the numbers of sender and receiver.</summary>
+    public Func<int, int, ServerMessage, bool>? Loses { get; set; }
+
+    public Forwarding Forwarding { get; set; }
+
+    /// <summary>The forwarded requests and the requests for stats so far, including lost ones.</summary>
+    public List<Envelope> Asked { get; } = [];
+
+    /// <summary>Returns a command for a <see cref="TrialMachine"/>.</summary>
+    public static ProposeRequest Note(string text) => new(Encoding.UTF8.GetBytes(text));
+
+    public static void Require(bool isSo, string otherwise)
+    {
+        if (!isSo)
+        {
+            throw new ViolationException(Name, otherwise);
+        }
+    }
+
+    /// <summary>Starts the servers, and waits until they know each other. Their timers are then in any phase.</summary>
+    public void Form(Func<ServerOptions, ServerOptions>? change = null, int servers = 3, Func<IStateMachine>? machine = null)
+    {
+        Duration operation = Duration.Microseconds(10);
+        SimOptions calm = new()
+        {
+            Network = new() { DelayMin = Hop, DelayMean = Duration.Zero },
+            Disk = new() { OperationMin = operation, OperationMax = operation, SyncMin = operation, SyncMax = operation },
+            ApplyMean = Duration.Zero,
+            EncodesMessages = random.Chance(1, 4),
+            StateMachine = machine ?? (static () => new TrialMachine()),
+            Configure = (_, options) => change?.Invoke(Usual(options)) ?? Usual(options),
+            TransportOf = (_, transport) => new Transport(this, transport),
+        };
+        World = SimWorld.ForTrial(random.NextUInt64(), servers, calm, this);
+        (World.Trace, World.IsCancelled, World.Falsify) = (origin.Trace, origin.IsCancelled, origin.Falsify);
+        World.Network.Rule = Judge;
+        AwaitLeader();
+        FirstTerm = World.Status(Leader).Term;
+        World.RunFor(random.Between(Soon, Soon * 2));
+
+        static ServerOptions Usual(ServerOptions options) => options with
+        {
+            HeartbeatInterval = Duration.Milliseconds(100),
+            RequestTimeout = Duration.Seconds(4),
+            RpcHoldTimeout = Duration.Seconds(3),
+            InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
+        };
+    }
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised) => _events[server].Add(raised);
+
+    /// <summary>Returns the events of a server since it was last started.</summary>
+    public List<ServerEvent> EventsOf(int server) => _events[server];
+
+    public TrialMachine MachineOf(int server) => (TrialMachine)World.StateMachine(server);
+
+    /// <summary>Starts a server again, with a value for <see cref="ServerOptions.SkipCommands"/> if there is one.</summary>
+    public void Restart(int server, string? skips = null)
+    {
+        World.Kill(server);
+        _events[server].Clear();
+        World.At(server).SkipCommands = skips;
+        World.Restart(server);
+    }
+
+    /// <summary>
+    /// Waits until no timer of an earlier request or election is left, which would move the checks of time limits.
+    /// </summary>
+    public void Rest() => World.RunFor(Options.ElectionTimeout);
+
+    /// <summary>Lets the state machine of a server take longer than any trial for its next work.</summary>
+    public void Stall(int server) => World.At(server).ApplyMean = SimWorld.DurationMax;
+
+    /// <summary>Loses the entries after an index on their way to some servers. A probe that must be rejected arrives.</summary>
+    public Func<int, int, ServerMessage, bool> EntriesAfter(LogIndex last, params int[] servers) => (_, to, message) =>
+        message.Raft is { Kind: RaftMessageKind.Append } append && servers.Contains(to)
+        && append.Index + (ulong)append.Entries.Length > last && append.Index <= LogIndex.Max(last, World.Status(to).LastIndex);
+
+    public SimRequest Send(int server, ServerRequest request)
+    {
+        Require(World.IsUp(server), $"server {server} has stopped: {EventsOf(server).LastOrDefault().Text}");
+        return World.Request(server, request);
+    }
+
+    /// <summary>Returns the reply to a request, which must come within a time from now.</summary>
+    /// <typeparam name="TReply">The type that the reply must have.</typeparam>
+    public TReply ReplyTo<TReply>(SimRequest asked, Duration within)
+        where TReply : ServerReply
+    {
+        if (!World.RunUntil(() => asked.IsOver, within) || asked.Reply is not TReply)
+        {
+            Require(false, $"server {asked.Server} owes a {typeof(TReply).Name} for {asked.Request}, but after "
+                + $"{(World.Now - asked.AskedAt).Rounded()} the caller has {asked.Reply?.ToString() ?? "nothing"}");
+        }
+
+        return (TReply)asked.Reply!;
+    }
+
+    /// <summary>Returns the reply to a new request, which must come at once.</summary>
+    /// <typeparam name="TReply">The type that the reply must have.</typeparam>
+    public TReply Ask<TReply>(int server, ServerRequest request)
+        where TReply : ServerReply => ReplyTo<TReply>(Send(server, request), AtOnce);
+
+    /// <summary>Sends a command to the leader, and returns its index.</summary>
+    public LogIndex Write(string note = "note") => Ask<CommandReply>(Leader, Note(note)).Index;
+
+    /// <summary>Requires that a request ends with an error exactly after a time, and that the error contains a text.</summary>
+    public void RequireError(SimRequest asked, Duration after, ServerErrorKind kind, string text = "")
+    {
+        ErrorReply error = ReplyTo<ErrorReply>(asked, after);
+        Duration waited = asked.AnsweredAt!.Value - asked.AskedAt;
+        Require(waited == after && error.Kind == kind && error.Text.Contains(text, StringComparison.Ordinal),
+            $"server {asked.Server} ends {asked.Request} after {waited} with {error}, not after {after} with {kind} {text}");
+    }
+
+    /// <summary>Requires that every server soon has a number of notes.</summary>
+    public void RequireNotes(int count)
+    {
+        foreach (int server in Servers)
+        {
+            int kept = TrialMachine.CountIn(ReplyTo<QueryReply>(Send(server, Count), Soon).Result);
+            Require(kept == count, $"server {server} has {kept} notes, not {count}");
+        }
+    }
+
+    public SavedPartReply Save() => Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false));
+
+    /// <summary>Begins to restore a saved state, and returns the step that verifies it.</summary>
+    public RestoreStep Upload(SavedPartReply saved)
+    {
+        LogIndex name = Ask<CommandReply>(Leader, new RestoreSnapshotRequest(
+            new(RestoreVerb.Begin) { Bytes = saved.Content.Length }, Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
+        Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, name, 0), saved.Content));
+        return new(RestoreVerb.Verify, name, 1);
+    }
+
+    /// <summary>Restores a saved state, as if it came from a cluster with a longer log.</summary>
+    public void Restore(SavedPartReply saved)
+    {
+        RestoreStep step = Upload(saved);
+        Ask<CommandReply>(Leader, new RestoreSnapshotRequest(step));
+        step = step with { Verb = RestoreVerb.Commit, SavedIndex = saved.Last.Index + 1_000 };
+        Ask<CommandReply>(Leader, new RestoreSnapshotRequest(step));
+    }
+
+    /// <summary>Runs the world until the <see cref="Candidate"/> has committed an entry as the leader.</summary>
+    public void AwaitLeader() => Await(
+        () => World.Leader == Candidate && World.Status(Candidate).HasCommittedThisTerm, Options.ElectionTimeout * 6,
+        $"server {Candidate} does not lead");
+
+    /// <summary>Runs the world until something is true, which must be in time.</summary>
+    public void Await(Func<bool> condition, Duration within, string otherwise) =>
+        Require(World.RunUntil(condition, within), $"{otherwise} within {within}");
+
+    /// <summary>Runs the world for a time in which something must not be true.</summary>
+    public void Forbid(Func<bool> condition, Duration span, string what) => Require(!World.RunUntil(condition, span), what);
+
+    private Verdict Judge(int from, int to, Envelope sent) =>
+        (sent.Message.Raft.Kind == RaftMessageKind.PreVote && from != Candidate) || Loses?.Invoke(from, to, sent.Message) == true
+            ? Verdict.Drop
+            : Verdict.Keep;
+
+    // The network decides at random whether a sender notices a loss.
+    private sealed class Transport(TrialCluster cluster, ITransport network) : ITransport
+    {
+        public bool TrySend(in Envelope envelope)
+        {
+            if (envelope.Message.Kind is ServerMessageKind.Forward or ServerMessageKind.StatsRequest)
+            {
+                cluster.Asked.Add(envelope);
+            }
+
+            return envelope.Message.Kind != ServerMessageKind.Forward || cluster.Forwarding == Forwarding.Works
+                ? network.TrySend(envelope)
+                : cluster.Forwarding == Forwarding.Lost;
+        }
+    }
+}
