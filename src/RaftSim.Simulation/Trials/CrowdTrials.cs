@@ -13,7 +13,7 @@ internal static class CrowdTrials
 
     public static Trial[] All =>
     [
-        new("too many callers wait for an index", 12, CrowdWaits),
+        new("too many callers wait for an index", 19, CrowdWaits),
         new("too many callers wait for a state machine", 12, CrowdQueries),
     ];
 
