@@ -4,7 +4,7 @@ using static RaftSim.Simulation.Trials.TrialCluster;
 namespace RaftSim.Simulation.Trials;
 
 /// <summary>
-/// Follows the cases of docs/SERVICES.md, "A command that stops every server", as an operator who reads the errors.
+/// Follows the cases of docs/SERVICES.md, "A command that stops every server", with the settings that errors name.
 /// </summary>
 internal static class SkipTrials
 {
