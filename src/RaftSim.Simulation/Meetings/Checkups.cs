@@ -28,6 +28,7 @@ internal sealed class Checkups(MeetingPlace place)
         ("a member reports stats at the limits of health", static all => all.JudgeStats()),
         ("autopilot has more events than it keeps", static all => all.FillHistory()),
         ("autopilot explains a promotion and a removal", static all => all.Foresee()),
+        ("a demotion would cost the majority, and a member without a zone fails", static all => all.HoldBack()),
         ("autopilot has a round of actions before its first state", static all => all.PlanEarly()),
         ("members run unusual versions", static all => all.CompareVersions()),
     ];
@@ -127,6 +128,29 @@ internal sealed class Checkups(MeetingPlace place)
             $"removed failed server {Name}", _look * 2);
     }
 
+    private void HoldBack()
+    {
+        int other = 3 - _follower;
+        string why = "only 1 of the 2 remaining voters would be healthy, which is not a majority";
+        Lead(static options => options with { Meta = Tag(ServerTraits.ZoneTag, "a") });
+        place.AlterStats(other, static reply => reply with { Stats = default });
+        _world.RunFor(_soon);
+        place.Start(_follower, _members, static options => options with { Meta = Tag(ServerTraits.NonVoterTag, "1") });
+        _world.RunFor(_round * 3);
+        why = $"demote {Name}: {why}";
+        RequireOutlook(_follower, $"will not {why}");
+        EventCode dropped = new(EventAction.Demote, EventPhase.Dropped, ReasonCode.NoMajority);
+        place.Require(place.CountReports(Leader, dropped, $"did not {why}") == 1, "the dropped demotion is not reported once");
+
+        // Only the last server of a zone is spared.
+        place.Start(_follower, _members, static options => options with { Meta = Tag(ServerTraits.ZoneTag, "b") });
+        _world.RunFor(_soon);
+        _world.Network.Alter = null;
+        place.Configure(AutopilotConfig.Default with { EnableRedundancyZones = true });
+        _world.Kill(other);
+        place.Await(() => !place.IsConfigured(other, Leader), place.FailureTimeout + (_round * 2), "a dead server is spared");
+    }
+
     // The first state waits for the stats of a silent member.
     private void PlanEarly()
     {
@@ -169,12 +193,14 @@ internal sealed class Checkups(MeetingPlace place)
         place.Configure(AutopilotConfig.Default with { EnableCustomUpgrades = true });
         foreach ((string tag, bool counts) in ((string, bool)[])[("7", true), ("7.1.2.3", false), ("7.1.2", true), ("v7", false)])
         {
-            SortedDictionary<string, string> tags = new(StringComparer.Ordinal) { [ServerTraits.VersionTag] = tag };
-            place.Start(_follower, _members, options => options with { Meta = tags });
+            place.Start(_follower, _members, options => options with { Meta = Tag(ServerTraits.VersionTag, tag) });
             string? target = AwaitUpgrade()?.TargetVersion;
             place.Require(tag.Equals(target, StringComparison.Ordinal) == counts, $"with the tag {tag}, the newest is {target}");
         }
     }
+
+    private static SortedDictionary<string, string> Tag(string key, string value) =>
+        new(StringComparer.Ordinal) { [key] = value };
 
     private UpgradeInfo? AwaitUpgrade()
     {

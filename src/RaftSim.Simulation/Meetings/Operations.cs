@@ -26,6 +26,7 @@ internal sealed class Operations(MeetingPlace place)
         ("transfers of leadership time out", static all => all.Transfer()),
         ("an operator removes servers", static all => all.Remove()),
         ("an operator gives up a failed server", static all => all.GiveUp()),
+        ("an operator asks a member that has started alone", static all => all.AskLoner()),
         ("a member lacks disk space", static all => all.LackSpace()),
     ];
 
@@ -107,6 +108,26 @@ internal sealed class Operations(MeetingPlace place)
         place.Require(place.ReplyTo(forced, _soon * 2) is DoneReply, $"the answer is {forced.Reply}");
 
         IReadOnlyList<AbsentServer> Absent() => _world.Status(Leader).Configuration.Absent;
+    }
+
+    // The server knows the others only from its configuration and its list, which lacks one of them.
+    private void AskLoner()
+    {
+        Array.ForEach([0, 1, 2], _world.Kill);
+        _world.RunFor(_soon);
+        place.Start(_follower, [Leader, _follower]);
+        IReadOnlyList<AgentMember> members = place.Ask<AgentReply>(_follower, new GetAgentRequest()).Members;
+        IReadOnlyList<RaftConfigurationServer> servers =
+            place.Ask<RaftConfigurationReply>(_follower, new GetRaftConfigurationRequest(Stale: true)).Servers;
+        foreach (int server in (int[])[0, 1, 2])
+        {
+            ServerAddress address = _world.AddressOf(server);
+            string name = server == Other ? "(unknown)" : $"s{server}.global";
+            (NodeStatus status, string protocol) = server == _follower ? (NodeStatus.Alive, "3") : (NodeStatus.Failed, "unknown");
+            place.Require(members.Any(one => (one.Address, one.Node, one.Status) == (address, name, status))
+                && servers.Any(one => (one.Address, one.Node, one.RaftProtocol) == (address, name, protocol)),
+                $"server {_follower} lists {string.Join(", ", members)} and {string.Join(", ", servers)}");
+        }
     }
 
     // What a failed server has reported does not count.
