@@ -28,5 +28,6 @@ internal enum Concern : byte
     CalmAnswers = 60,
     OldRelease = 70,
     Damage = 90,
+    StorageTrial = 91,
     Services = 95,
 }

@@ -181,7 +181,7 @@ public sealed partial class SimWorld
         new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten),
         new LogMemory(number => At(number).Options.LogMemoryBytes, number => At(number).Node!.Raft!),
         Watches = new Watches(Order.InLog), Checksums = new Checksums(this), StatesOnDisk = new StatesOnDisk(this),
-        new ReadsConfirmed(this), new LeadersResign(ClockOf, TimeoutOf),
+        new ReadsConfirmed(this), new LeadersResign(ClockOf, TimeoutOf), new Stores.StorageTrials(this),
         new Promptness(this), _compaction = new Compaction(this), new StoredFormat(this), new Damage.DamageDrill(this),
         _reconnections = new Reconnections(this), .. StartJobs(), .. StartJudges(), .. CheckersOfEachServer(),
         .. Options.OldRelease is { } old ? [new OldReleases(this, old.Level)] : Array.Empty<IChecker>(),

@@ -89,7 +89,7 @@ public sealed partial class SimWorld
         {
             { IsChecked: true } => [.. AllCheckers(shown), .. CheckersOfRecordsAndSaves(), .. Options.CheckersOf(this)],
             { HasSeveralClusters: true } => [.. CheckersOfEachServer(), .. Options.CheckersOf(this)],
-            _ => [_history, _elections, _times],
+            _ => [_history, _elections, _times, .. Options.CheckersOf(this)],
         };
         _listeners = new Listeners(_checkers);
         _listenersOfCopies = new Listeners([.. _checkers.Where(SeesCopies)]);

@@ -92,6 +92,7 @@ public sealed class EveryCheckerTests
         ["stats-rounds"] = typeof(AutopilotReportTests),
         ["status-answers"] = typeof(FalseAnswerTests),
         ["steps-in-order"] = typeof(PolicyActsTests),
+        ["storage-trials"] = typeof(Storage.StorageTrialTests),
         ["stored-format"] = typeof(FolderCheckerTests),
         ["time-passes"] = typeof(PlantedDefectTests),
         ["token-checks"] = typeof(RecordCheckerTests),

@@ -1,0 +1,12 @@
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation;
+
+// What a disk reports about its space.
+public sealed partial class SimDisk
+{
+    /// <summary>The free space that the disk reports. It limits no operation. Default: unknown.</summary>
+    internal long? ReportedFreeBytes { get; set; }
+
+    long? IDisk.FreeBytes => ReportedFreeBytes;
+}
