@@ -21,7 +21,8 @@ internal sealed class BenchLog
         Require(_isOpen, $"the log does not open: {Failure}");
     }
 
-    public static WriteAheadLogOptions Usual => new() { NewId = new("s"), NewDisk = new(1, 1), SegmentBytes = 4 << 10 };
+    public static WriteAheadLogOptions Usual =>
+        new() { NewId = new ServerId("s"), NewDisk = new(1, 1), SegmentBytes = 4 << 10 };
 
     public WriteAheadLog Log { get; }
 

@@ -97,7 +97,7 @@ internal sealed class FolderVerdicts(ForgedFolder folder)
         RequireRecovery(true);
         folder.Append(2, EntryKind.Configuration, ForgedFolder.ConfigurationWith(folder.Id, new(1, 1)));
         RequireRecovery(false);
-        folder.Append(2, EntryKind.Configuration, ForgedFolder.ConfigurationWith(new("other"), folder.Disk));
+        folder.Append(2, EntryKind.Configuration, ForgedFolder.ConfigurationWith(new ServerId("other"), folder.Disk));
         RequireRecovery(false);
 
         void RequireRecovery(bool isPossible)

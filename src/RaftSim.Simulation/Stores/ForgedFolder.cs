@@ -75,14 +75,17 @@ internal sealed class ForgedFolder
 
     /// <summary>Encodes a configuration of a server at <see cref="Address"/> and another one.</summary>
     public static ReadOnlyMemory<byte> ConfigurationWith(ServerId id, DiskId disk) => WireCodec.Configurations.Encode(new(
-        [new(id, Address, disk, Suffrage.Voter, new(1)), new(new("z"), new("z:4647"), new(7, 8), Suffrage.Voter, new(1))]));
+    [
+        new(id, Address, disk, Suffrage.Voter, new(1)),
+        new(new ServerId("z"), new("z:4647"), new(7, 8), Suffrage.Voter, new(1)),
+    ]));
 
     /// <summary>Appends a few valid entries of a term, each in a batch.</summary>
     public void Grow(ulong term)
     {
         for (int left = Random.Within(2, 3); left > 0; left--)
         {
-            CommandId id = new(new("z"), 1, Ordinal);
+            CommandId id = new(new ServerId("z"), 1, Ordinal);
             ClusterCommand? command = Random.OneOf<ClusterCommand?>(
                 null,
                 new UserCommand(Random.Filler(Random.Within(0, 9))) { Id = id, Time = default },

@@ -45,7 +45,7 @@ internal static class Forgeries
     private static Func<ForgedFolder, LogDamage>[] OfSegments =>
     [
         static f => f.BeginSegment("the file was renamed", static head => head with { Number = 9 }),
-        static f => f.BeginSegment("belongs to server other", static head => head with { Id = new("other") }),
+        static f => f.BeginSegment("belongs to server other", static head => head with { Id = new ServerId("other") }),
         static f => f.BeginSegment("the segment belongs to", static head => head with { Disk = new(1, 1) }),
         static f => f.BeginSegment("continues a log that ends at 0", static head => head with { Before = default }),
         static f => new LogDamage(f.File, f.At, "") with
@@ -64,7 +64,7 @@ internal static class Forgeries
 
     private static Func<ForgedFolder, LogDamage>[] OfSnapshots =>
     [
-        static f => new(f.WriteSnapshot(f.Last, static head => head with { Server = new("other") }), 0, "to server other"),
+        static f => new(f.WriteSnapshot(f.Last, static head => head with { Server = new ServerId("other") }), 0, "other"),
         static f => new(f.WriteSnapshot(f.Last, static head => head with { Disk = new(1, 1) }), 0, "the snapshot belongs to"),
         static f => f.Reseal("the file was renamed", f.WriteSnapshot(f.Last), 64, 1UL),
         static f => f.Reseal("chunks of 63 bytes", f.WriteSnapshot(f.Last), 80, 63),

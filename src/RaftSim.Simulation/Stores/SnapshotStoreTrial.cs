@@ -14,7 +14,7 @@ internal sealed class SnapshotStoreTrial
     // Enough to write a snapshot and to delete the one before.
     private const int Operations = Chunks + 7;
 
-    private static readonly ServerId _server = new("s");
+    private static readonly ServerId _server = new ServerId("s");
 
     private readonly Prng _random;
     private readonly BenchDisk _disk;
