@@ -47,13 +47,13 @@ internal static class DiskStateTrials
         }
 
         cluster.Write(1);
-        cluster.World.At(0).ApplyMean = Duration.Milliseconds(5);
+        cluster.First.ApplyMean = Duration.Milliseconds(5);
         cluster.World.Shutdown(0);
         cluster.Await(() => !cluster.World.IsUp(0), Soon, "the server does not stop");
         Require(IsPersisted() && cluster[0].Count(MachineCall.Close) == 1,
             "a graceful stop does not persist and close the state");
         cluster.Start(0);
-        cluster.Await(() => cluster.World.At(0).IsObserved, Soon, "the server does not start");
+        cluster.Await(() => cluster.First.IsObserved, Soon, "the server does not start");
         cluster.World.RunFor(Soon);
         Require(cluster.Stored(0)!.Snapshot.Last.Index >= cluster.Status(0).Snapshot.Index && cluster.Taken(0) == 0,
             "a start does not write a stub for its checkpoint, or reports it as a snapshot");
@@ -104,14 +104,14 @@ internal static class DiskStateTrials
         ProbedCluster cluster = new(random, 3, null, Duration.Zero);
         cluster.LeaveBehind(Follower);
         bool isTight = random.Chance(1, 3);
-        cluster.World.At(0).Disk.ReportedFreeBytes = isTight ? ProbedMachine.StateBytes / 2 : 2 * ProbedMachine.StateBytes;
+        cluster.First.Disk.ReportedFreeBytes = isTight ? ProbedMachine.StateBytes / 2 : 2 * ProbedMachine.StateBytes;
         cluster.OnChunks(static chunk => chunk.Number < 5 ? Verdict.Keep : Verdict.Drop);
         cluster.Start(Follower);
         if (isTight)
         {
             cluster.Await(() => cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull) is [_], Soon,
                 "a snapshot that would fill the disk is not given up");
-            cluster.World.At(0).Disk.ReportedFreeBytes = null;
+            cluster.First.Disk.ReportedFreeBytes = null;
             cluster.AwaitAfter(Duration.Seconds(10), () => cluster.Taken(0) > 0, "the next snapshot is taken");
         }
 

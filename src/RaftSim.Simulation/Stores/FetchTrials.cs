@@ -181,7 +181,7 @@ internal static class FetchTrials
     private static void DamageSnapshot(Prng random)
     {
         ProbedCluster cluster = Lagging(random);
-        cluster.World.At(0).Disk.FlipBit(cluster.Stored(0)!.File, SnapshotFormat.HeaderBytes + random.Within(0, 2_000), 0);
+        cluster.First.Disk.FlipBit(cluster.Stored(0)!.File, SnapshotFormat.HeaderBytes + random.Within(0, 2_000), 0);
         cluster.Start(Follower);
         cluster.Await(() => cluster.Events(0, EventAction.ReadSnapshot, EventPhase.Failed) is [_, ..], Soon,
             "no damage is reported");

@@ -95,7 +95,7 @@ internal static class OwnSnapshotTrials
         foreach (long free in (long[])[needed - 1, needed])
         {
             cluster.World.At(tight).Disk.ReportedFreeBytes = free;
-            cluster.World.RunFor(cluster.World.At(0).Options.AutopilotStateInterval + Soon);
+            cluster.World.RunFor(cluster.First.Options.AutopilotStateInterval + Soon);
             ServerReply reply = cluster.Ask(0, new RestoreSnapshotRequest(
                 new(RestoreVerb.Begin) { Bytes = bytes }, System.Text.Encoding.UTF8.GetBytes(nameof(ProbedMachine))));
             Require(free == needed

@@ -60,6 +60,9 @@ internal sealed class ProbedCluster : IChecker
 
     public SimWorld World { get; }
 
+    /// <summary>Server 0.</summary>
+    public SimServer First => World.Servers[0];
+
     /// <summary>That of the next <see cref="ProbedDiskMachine"/>; <see langword="null"/> for states in memory.</summary>
     public Duration? SyncDelay { get; set; }
 

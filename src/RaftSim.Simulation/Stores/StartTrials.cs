@@ -33,7 +33,7 @@ internal sealed class StartTrials
         new("a state on disk does not fit", static random => new StartTrials(random, Duration.Zero).SpoilState()),
     ];
 
-    private SimServer Server => _cluster.World.At(0);
+    private SimServer Server => _cluster.First;
 
     private void SpoilSnapshot()
     {

@@ -12,8 +12,8 @@ namespace RaftSim.Simulation.Stores;
 /// </summary>
 internal sealed class StateStreamTrial(Prng random)
 {
-    private static readonly SnapshotManifest _manifest = new(default, default, null, default, default, default);
-    private static readonly StateCheckpoint _checkpoint = new(new(1, 1), new(1, 2), new(new(1), new(1)), _manifest);
+    private static StateCheckpoint Checkpoint =>
+        new(new(1, 1), new(1, 2), new(new(1), new(1)), new(default, default, null, default, default, default));
 
     public void Run()
     {
@@ -86,7 +86,7 @@ internal sealed class StateStreamTrial(Prng random)
     {
         StateMachineRunner runner = OpenOnDisk(new() { FailsAt = call }, NewFiles());
         BeginRestore(runner);
-        RequireRefusal(() => runner.CarryOut(new(3, step) { Checkpoint = _checkpoint }), $"a server survives a failed {call}");
+        RequireRefusal(() => runner.CarryOut(new(3, step) { Checkpoint = Checkpoint }), $"a server survives a failed {call}");
     }
 
     // A state machine may rename files, so its folder is synced whenever it may have stored a state.
@@ -95,8 +95,8 @@ internal sealed class StateStreamTrial(Prng random)
         (int syncs, TallyFolder files) = (0, NewFiles());
         StateMachineRunner runner = OpenOnDisk(new(), files, _ => syncs++);
         BeginRestore(runner);
-        runner.CarryOut(new(3, SnapshotOpKind.CommitRestore) { Checkpoint = _checkpoint });
-        runner.CarryOut(new(4, SnapshotOpKind.Persist) { Checkpoint = _checkpoint });
+        runner.CarryOut(new(3, SnapshotOpKind.CommitRestore) { Checkpoint = Checkpoint });
+        runner.CarryOut(new(4, SnapshotOpKind.Persist) { Checkpoint = Checkpoint });
         OpenOnDisk(new(), files, _ => syncs++);
         Require(syncs == 3, $"a restore, a checkpoint and a start sync the folder {syncs} times");
     }
