@@ -78,6 +78,9 @@ internal sealed class Simulator : IDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+
+            // As in a campaign of raftsim. Otherwise the just-in-time compiler is still busy after hundreds of worlds.
+            Environment = { ["DOTNET_TC_CallCountingDelayMs"] = "0" },
         })!;
 
         // Discards the stack of a crash, which could fill the pipe.

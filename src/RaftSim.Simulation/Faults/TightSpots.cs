@@ -45,7 +45,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         }
 
         int voters = _world.Status(leader).Configuration.VoterCount;
-        List<Action> spots = voters > 1 ? [ChangeBeforeCommit] : [];
+        List<Action> spots = voters > 1 ? [ChangeBeforeCommit, () => strike.Set(new Comeback(strike, leader, Successor()))] : [];
         if (voters > 1 && strike.Budget.MayRemove())
         {
             spots.Add(HalfRemove);
@@ -68,9 +68,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     // The next leader hears all servers, but cannot commit its first entry. It is asked to read, write and change the members.
     private void ChangeBeforeCommit()
     {
-        Configuration configuration = _world.Status(leader).Configuration;
-        int next = strike.Shuffled().FirstOrDefault(
-            server => server != leader && configuration.IsVoter(_world.Status(server).Self), leader);
+        int next = Successor();
         strike.Set(new Once(strike, Timeout, (in seen) => seen.BecameLeader && seen.Server == next, _ =>
         {
             OperatorFaults.TryRemove(strike, next, strike.Other(next));
@@ -192,6 +190,9 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
             }
         }
     }
+
+    private int Successor() => strike.Shuffled().FirstOrDefault(
+        server => server != leader && _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self), leader);
 
     private IEnumerable<int> AllBut(int server) => Enumerable.Range(0, _world.ServerCount).Where(other => other != server);
 

@@ -48,6 +48,12 @@ internal sealed class SkipAgreement(
             return false;
         }
 
+        return SeekAgreement(skip, now);
+    }
+
+    // A method of its own, because its closure would otherwise be allocated in every round.
+    private bool SeekAgreement(Skip skip, MonoTime now)
+    {
         List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
         List<ConfiguredServer> missing = others.FindAll(server => !Agrees(server, skip, now));
         if (skip != _asked || now >= NextDeadline)

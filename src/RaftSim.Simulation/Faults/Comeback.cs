@@ -1,0 +1,55 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Faults;
+
+/// <summary>
+/// Lets a server lead, hand over and lead again. In its second campaign and term, it gets late copies of the replies from the
+/// first, which it must ignore.
+/// </summary>
+internal sealed class Comeback(FaultStrike strike, int leader, int next) : ILookout
+{
+    // The latest reply of each kind and sender.
+    private readonly List<(int From, Envelope Envelope)> _replies = [];
+
+    // How many of the three transfers have ended.
+    private int _transfers;
+
+    public void Provoke() => Transfer(leader, next);
+
+    public void Sent(int from, in Envelope envelope)
+    {
+        if (_transfers < 2 && envelope.ToAddress == strike.World.AddressOf(next)
+            && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: var kind }
+            && kind is RaftMessageKind.VoteReply or RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply)
+        {
+            Keep(from, envelope, kind);
+        }
+    }
+
+    public void Notice(in ServerObservation seen)
+    {
+        if (_transfers == 2 && seen.Server == next && seen.Now.Role != seen.Before.Role)
+        {
+            _replies.ForEach(reply => strike.World.Network.TryRepeat(reply.From, next, reply.Envelope));
+        }
+
+        (int winner, int loser) = _transfers == 1 ? (leader, next) : (next, leader);
+        if (seen.BecameLeader && seen.Server == winner && ++_transfers < 3)
+        {
+            strike.Later(strike.World.At(winner).Options.ElectionTimeout / 2, () => Transfer(winner, loser));
+        }
+    }
+
+    public void End() => _transfers = 3;
+
+    private void Keep(int from, Envelope envelope, RaftMessageKind kind)
+    {
+        _replies.RemoveAll(reply => reply.From == from && reply.Envelope.Message.Raft.Kind == kind);
+        _replies.Add((from, envelope));
+    }
+
+    private void Transfer(int from, int to) =>
+        strike.Ask(from, new TransferLeadershipRequest(null, strike.World.AddressOf(to).Value));
+}
