@@ -35,7 +35,15 @@ internal sealed class OwnDiskWatch(Duration electionTimeout)
     /// </summary>
     public bool Hangs(LogIndex durable, bool holdsUpMajority, MonoTime now)
     {
-        _holdUp = !holdsUpMajority ? null : _holdUp?.Durable == durable ? _holdUp : (durable, now);
+        if (!holdsUpMajority)
+        {
+            _holdUp = null;
+        }
+        else if (_holdUp?.Durable != durable)
+        {
+            _holdUp = (durable, now);
+        }
+
         return now - _holdUp?.Since >= electionTimeout * HangTimeouts;
     }
 }

@@ -22,15 +22,15 @@ internal static class SessionTrials
     // A session remembers 1 MiB of the answers that are still open, and always the newest one.
     private static void Forget(TrialCluster cluster)
     {
-        const string Half = TrialMachine.Half;
+        const string Large = TrialMachine.Large;
         cluster.Form(servers: 1);
         LogIndex session = Open(cluster);
 
         // Each step has the number of notes in its answer; 0 if that is forgotten.
         (ulong Number, ulong Oldest, string Note, int Notes)[] steps =
         [
-            (1, 1, Half, 1), (2, 2, Half, 2), (3, 2, Half, 3), (2, 2, Half, 2), (5, 4, Half, 4), (6, 4, TrialMachine.Huge, 5),
-            (6, 4, Half, 5), (5, 4, Half, 0), (5, 5, Half, 0), (4, 4, Half, 0),
+            (1, 1, Large, 1), (2, 2, Large, 2), (3, 2, Large, 3), (2, 2, Large, 2), (5, 4, Large, 4), (6, 4, TrialMachine.Huge, 5),
+            (6, 4, Large, 5), (5, 4, Large, 0), (5, 5, Large, 0), (4, 4, Large, 0),
         ];
         foreach ((ulong number, ulong oldest, string note, int notes) in steps)
         {

@@ -21,7 +21,7 @@ internal sealed class TrialMachine : SimpleStateMachine
     public const string FatalAlarm = "fatal alarm";
 
     /// <summary>The command whose answer fills half of what a session remembers.</summary>
-    public const string Half = "half";
+    public const string Large = "large";
 
     /// <summary>The command whose answer is longer than all that a session remembers.</summary>
     public const string Huge = "huge";
@@ -76,7 +76,7 @@ internal sealed class TrialMachine : SimpleStateMachine
             (_alarm, _isAlarmFatal) = (entry.ClusterTime, note is FatalAlarm);
         }
 
-        byte[] answer = new byte[note switch { Half => 1 << 19, Huge => (1 << 20) + 1, _ => sizeof(long) }];
+        byte[] answer = new byte[note switch { Large => 1 << 19, Huge => (1 << 20) + 1, _ => sizeof(long) }];
         BitConverter.TryWriteBytes(answer, _notes);
         answer[^1] = Flaws.Answers;
         result.Write(answer);

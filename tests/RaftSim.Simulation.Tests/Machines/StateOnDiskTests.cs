@@ -58,7 +58,7 @@ public sealed class StateOnDiskTests
     // Goal: after a start from a state that is ahead of the log, the log stays until a stub replaces it. So the tools can read
     // the folder even if a full disk delays the stub.
     [Fact]
-    public void A_log_behind_the_state_waits_for_the_stub()
+    public void A_log_that_the_state_has_overtaken_waits_for_the_stub()
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions { StateMachine = () => new DiskTallyMachine(Duration.Zero) });
         int leader = world.AwaitLeader();

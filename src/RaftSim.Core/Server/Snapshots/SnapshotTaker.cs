@@ -27,7 +27,7 @@ internal sealed class SnapshotTaker(
     /// <summary>The latest stub that was begun.</summary>
     public SnapshotId Stub { get; private set; }
 
-    /// <summary>Whether the log begins after the stored snapshot, because a start found the state on disk ahead of both.</summary>
+    /// <summary>Whether the log begins after the stored snapshot, because the state on disk was ahead of both.</summary>
     public bool IsStubOwed => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
 
     // After an operator's restore, the log contains the whole state once more.
