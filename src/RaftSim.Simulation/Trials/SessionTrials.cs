@@ -29,8 +29,8 @@ internal static class SessionTrials
         // Each step has the number of notes in its answer; 0 if that is forgotten.
         (ulong Number, ulong Oldest, string Note, int Notes)[] steps =
         [
-            (1, 1, Large, 1), (2, 2, Large, 2), (3, 2, Large, 3), (2, 2, Large, 2), (5, 4, Large, 4), (6, 4, TrialMachine.Huge, 5),
-            (6, 4, Large, 5), (5, 4, Large, 0), (5, 5, Large, 0), (4, 4, Large, 0),
+            (1, 1, Large, 1), (2, 2, Large, 2), (3, 2, Large, 3), (2, 2, Large, 2), (5, 4, Large, 4),
+            (6, 4, TrialMachine.Huge, 5), (6, 4, Large, 5), (5, 4, Large, 0), (5, 5, Large, 0), (4, 4, Large, 0),
         ];
         foreach ((ulong number, ulong oldest, string note, int notes) in steps)
         {
