@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -6,14 +7,16 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that the fault <c>tight-spot</c> brings about the states that it is meant for.</summary>
 public sealed class TightSpotTests
 {
-    // Goal: a leader gives up with its own removal uncommitted, and a snapshot replaces a longer log of a server that has led.
+    // Goal: a leader gives up with its own removal uncommitted, a snapshot replaces a longer log of a server that has led, and a
+    // candidate receives a vote of an earlier term.
     [Fact]
-    public void Half_a_removal_and_a_contradicted_tail_are_reached()
+    public void Half_a_removal_a_contradicted_tail_and_a_late_vote_are_reached()
     {
         Spots spots = new();
-        for (ulong seed = 1; !(spots.HasHalfRemoval && spots.HasContradictedTail); seed++)
+        for (ulong seed = 1; spots is not { HasHalfRemoval: true, HasContradictedTail: true, HasLateVote: true }; seed++)
         {
-            Assert.True(seed <= 20, $"half a removal: {spots.HasHalfRemoval}; a contradicted tail: {spots.HasContradictedTail}");
+            Assert.True(seed <= 20, $"half a removal: {spots.HasHalfRemoval}; a contradicted tail: {spots.HasContradictedTail}; "
+                + $"a late vote: {spots.HasLateVote}");
             SimOptions options = new()
             {
                 Configure = (_, usual) => usual with { SnapshotEntries = 40, TrailingEntries = 0 },
@@ -26,14 +29,23 @@ public sealed class TightSpotTests
 
     private sealed class Spots : IChecker
     {
+        private readonly RaftStatus[] _statuses = new RaftStatus[3];
+
         public string Name => "spots";
+
+        public bool HasLateVote { get; private set; }
 
         public bool HasHalfRemoval { get; private set; }
 
         public bool HasContradictedTail { get; private set; }
 
+        public void Received(int server, in Envelope envelope) => HasLateVote |= _statuses[server].Role == RaftRole.Candidate
+            && envelope.Message is { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.VoteReply, Reject: false } vote }
+            && vote.Term < _statuses[server].Term;
+
         public void Observe(in ServerObservation observation)
         {
+            _statuses[observation.Server] = observation.Now;
             (RaftStatus before, RaftStatus now) = (observation.Before, observation.Now);
             HasHalfRemoval |= now.Role == RaftRole.PreCandidate && !now.Configuration.Contains(now.Self);
             HasContradictedTail |= now.Snapshot != before.Snapshot && now.LastIndex < before.LastIndex;
