@@ -59,6 +59,31 @@ public sealed class MemberViewTests
         RequireAfterCalm(world);
     }
 
+    // Goal: a late announcement from before an upgrade does not hide the roster for good, although no newer one follows it.
+    [Fact]
+    public void A_late_announcement_is_outlived_by_the_roster()
+    {
+        SimWorld world = new(seed: 6);
+        List<(int From, int To, Envelope Envelope)> announced = [];
+        world.Network.Rule = (from, to, envelope) =>
+        {
+            announced.AddRange(envelope.Message.Body is Announcement ? [(from, to, envelope)] : []);
+            return Verdict.Keep;
+        };
+        int leader = world.AwaitLeader();
+        int follower = world.Next(leader);
+        world.RunFor(_calm);
+        Envelope late = announced.FindLast(one => (one.From, one.To) == (leader, follower)).Envelope;
+        Announcement said = (Announcement)late.Message.Body!;
+
+        world.Network.TryRepeat(leader, follower, late with { Message = ServerMessage.Of(said with { Version = "0.0.1" }) });
+        world.RunFor(Duration.Milliseconds(10));
+        Assert.Equal("0.0.1", Members(world, follower).Single(member => member.Id == late.From).Version);
+        world.RunFor(_calm);
+
+        Assert.Equal(said.Version, Members(world, follower).Single(member => member.Id == late.From).Version);
+    }
+
     // Goal: servers that have never exchanged a message know each other.
     [Fact]
     public void Servers_that_joined_know_each_other()

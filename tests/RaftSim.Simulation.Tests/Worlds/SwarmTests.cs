@@ -136,7 +136,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         SimulationResult result = SimWorld.Swarm(2_011).Run(Duration.Seconds(20)).RequireSuccess();
         FaultKind[] consequences =
         [
-            FaultKind.Crash, FaultKind.Kill, FaultKind.UnsyncedLoss, FaultKind.TornWrite, FaultKind.Pause,
+            FaultKind.Crash, FaultKind.Kill, FaultKind.UnsyncedLoss, FaultKind.TornWrite, FaultKind.Pause, FaultKind.LateCopy,
         ];
         Assert.All(
             FaultCounts.Kinds.ToArray().Except(FaultPlan.All.KindsOf(2_011)).Except(consequences),

@@ -65,11 +65,12 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
             .Select(static one => one.Member),
     ];
 
-    // The newer description counts, unless it is one without an announcement.
+    // The newer description counts, unless it is one without an announcement. A follower may never hear a server again, and what
+    // it heard last may have been a late message. So in the end the leader's description of a live server counts.
     private Sighting Merge(Sighting? told, Member heard, MonoTime now)
     {
-        bool isOwnBetter = told is null
-            || (heard.Announcement is not null && (heard.AnnouncedAt >= told.At || told.Member.Version.Length == 0));
+        bool isNewer = heard.AnnouncedAt >= told?.At && (told is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
+        bool isOwnBetter = told is null || (heard.Announcement is not null && (isNewer || told.Member.Version.Length == 0));
         return new(
             isOwnBetter ? Describe(heard.Id, heard.Address, heard.Announcement) : told!.Member,
             told is { IsAlive: true } || IsRecent(heard.HeardAt, now),

@@ -159,7 +159,7 @@ internal sealed class MemberReports(SimWorld world, PerServer<Voices> voices) : 
             && member.Status == (isConfigured ? NodeStatus.Failed : NodeStatus.Left);
     }
 
-    // Of an announcement and the roster, the newer one counts.
+    // Of an announcement and the roster, the newer one counts. After the failure timeout, the roster may count again.
     private bool MayBeDescribed(SimServer server, AgentMember member, in RaftStatus status, MonoTime now)
     {
         Voices heard = voices[server.Number];
@@ -176,7 +176,8 @@ internal sealed class MemberReports(SimWorld world, PerServer<Voices> voices) : 
 
         return own is null
             ? heard.HasHeard(member.Id) || IsSame(member, told)
-            : IsSame(member, Describe(own)) || (own.At <= toldAt && told.Version.Length > 0 && IsSame(member, told));
+            : IsSame(member, Describe(own)) || (told.Version.Length > 0 && IsSame(member, told)
+                && (own.At <= toldAt || now - own.At > server.Options.FailureTimeout));
     }
 
     private bool MayBeCalled(TakenRequest taken, RaftConfigurationServer shown)

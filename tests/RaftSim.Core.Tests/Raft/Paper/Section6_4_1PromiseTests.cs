@@ -184,6 +184,17 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 2)).Reject);
     }
 
+    // Goal: a late copy of the request with which the leader won its term ends no promise. §6.4.1.
+    [Fact]
+    public void A_late_request_of_the_leader_does_not_end_the_promise()
+    {
+        TestServer server = Follower();
+        server.Step(Lone.Heartbeat(2, 1));
+        AskedBy(server, 2, term: 1);
+
+        Assert.Empty(AskedBy(server, 3, term: 2));
+    }
+
     // Goal: a candidate of an older term still gets an answer with the newer term. Without it the candidate could never
     // take part again. §3.3.
     [Fact]
