@@ -88,7 +88,9 @@ internal sealed record DueChange(string Checker, string Why)
             return $"{replica.Id} is a read replica and votes";
         }
 
-        if (view.AreVotesMoving || view.Substitutes <= view.ZonesWithoutVoter)
+        // A server that the leader has not heard yet may turn out to be another zone without a healthy voter.
+        int unknown = view.Members.Count(static one => !one.IsKnown);
+        if (view.AreVotesMoving || view.Substitutes <= view.ZonesWithoutVoter + unknown)
         {
             return null;
         }
