@@ -56,6 +56,10 @@ internal sealed class Chores(MeetingPlace place)
         place.Await(IsApplied, _atOnce, "a follower does not use new settings");
         place.Require(place.CountEvents(_follower, ServerEventKind.AutopilotConfigChanged) == reports + 1,
             "new settings are not reported once");
+
+        // Settings that the restart drops from the log would be news again.
+        place.Await(() => _world.Status(_follower) is var status && status.DurableIndex == status.LastIndex, _atOnce,
+            "a follower does not store new settings");
         Restart();
         place.Require(place.CountEvents(_follower, ServerEventKind.AutopilotConfigChanged) == 0, "old settings are reported");
     }

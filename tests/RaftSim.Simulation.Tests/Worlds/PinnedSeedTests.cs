@@ -74,6 +74,7 @@ public sealed class PinnedSeedTests
     [InlineData(1900014008)] // A server starts on a full disk from a state that is ahead of its log.
     [InlineData(1900021358)] // A follower gets a late announcement with an earlier version of its leader.
     [InlineData(1900024709)] // A new leader learns of a zone just before a round, and of its health just after it.
+    [InlineData(1900029982)] // A follower applies new settings before it has stored them.
     public void A_default_world_that_failed_once_succeeds(ulong seed) =>
         SimWorld.Swarm(seed).Run(Duration.Seconds(60)).RequireSuccess();
 
