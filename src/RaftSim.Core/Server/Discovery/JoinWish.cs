@@ -9,6 +9,7 @@ internal sealed class JoinWish(ThisServer self)
 
     // Set while an empty server asks to join only because a cluster has written to its former self.
     private MonoTime? _formerClusterHeardAt;
+    private MonoTime _checkedAt;
 
     /// <summary>Whether this server has decided to join. This lasts until a leader has it in its configuration.</summary>
     public bool Asks { get; private set; }
@@ -27,10 +28,17 @@ internal sealed class JoinWish(ThisServer self)
 
     /// <summary>
     /// Stops asking if that cluster has fallen silent, and returns whether it did. The cluster may be gone, or unable to admit
-    /// this server. It must not keep the listed servers from forming one forever.
+    /// this server. It must not keep the listed servers from forming one forever. Called with every announcement.
     /// </summary>
     public bool TryGiveUpFormerCluster(MonoTime now)
     {
+        // A server that was paused has not asked, so it got no answer. Giving up for that would form a second cluster.
+        if (now - _checkedAt > self.Options.AnnounceInterval + self.Options.FailureTimeout)
+        {
+            HearFormerCluster(now);
+        }
+
+        _checkedAt = now;
         _formerClusterHeardAt = self.Cluster.IsNone ? _formerClusterHeardAt : null;
         bool isSilent = now - _formerClusterHeardAt > self.Options.FailureTimeout * 2;
         if (isSilent)
