@@ -7,8 +7,8 @@ namespace RaftSim.Runtime;
 /// <summary>Saves and restores the replicated state of a cluster through any of its servers, a part at a time.</summary>
 internal static class OperatorSnapshot
 {
-    // When a leader is replaced, its copy of the state is lost.
-    private const int SaveAttempts = 3;
+    // When a leader is replaced, its copy of the state is lost, and so is an unfinished restore.
+    private const int Attempts = 3;
 
     /// <summary>
     /// Writes an archive of the state to <paramref name="archive"/>. Returns the error, or <see langword="null"/> when
@@ -70,7 +70,7 @@ internal static class OperatorSnapshot
                 return null;
             }
 
-            if (reply is not ErrorReply { Kind: ServerErrorKind.NotFound } || attempt == SaveAttempts)
+            if (reply is not ErrorReply { Kind: ServerErrorKind.NotFound } || attempt == Attempts)
             {
                 return (ErrorReply)reply;
             }
@@ -80,7 +80,7 @@ internal static class OperatorSnapshot
     /// <summary>
     /// Replaces the state of the cluster with that of an archive that has already been checked. Returns an error when
     /// nothing has changed or the outcome is unknown, and <see langword="null"/> when every server will follow the
-    /// restored state.
+    /// restored state. If the leader is replaced meanwhile, the restore begins again.
     /// </summary>
     /// <param name="server">The server to ask.</param>
     /// <param name="meta">The description in the archive.</param>
@@ -90,6 +90,24 @@ internal static class OperatorSnapshot
     /// <param name="report">Gets the bytes of <c>state.bin</c> that were sent so far.</param>
     public static async Task<ErrorReply?> RestoreAsync(
         IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? report = null)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            Term? term = await TermAsync().ConfigureAwait(false);
+            ErrorReply? problem = await RestoreOnceAsync(server, meta, archive, report, cancellation).ConfigureAwait(false);
+            if (problem is not { Kind: ServerErrorKind.Refused } || attempt == Attempts
+                || term == await TermAsync().ConfigureAwait(false))
+            {
+                return problem;
+            }
+        }
+
+        async Task<Term?> TermAsync() =>
+            (await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply)?.Status.Term;
+    }
+
+    private static async Task<ErrorReply?> RestoreOnceAsync(
+        IOperator server, ArchiveMeta meta, Stream archive, Func<long, Task>? report, CancellationToken cancellation)
     {
         RestoreSnapshotRequest begin =
             new(new(RestoreVerb.Begin) { Bytes = meta.Size }, Encoding.UTF8.GetBytes(meta.StateMachine));
