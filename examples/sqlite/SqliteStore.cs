@@ -7,6 +7,7 @@ public sealed class SqliteStore : IDiskStateMachine
 {
     private SqliteConnection _db = new();       // always in a transaction, which only Persist commits
     private string _folder = "";
+    private volatile string _state = "";        // the file of _db
     private long _lastFile;                     // files are numbered, and the highest *.db is the state
     private SqliteConnection Db => SQLitePCL.raw.sqlite3_get_autocommit(_db.Handle) == 0
         ? _db : throw new IOException("SQLite has rolled back after an error, so the server must restart");
@@ -41,24 +42,36 @@ public sealed class SqliteStore : IDiskStateMachine
     public ISnapshotSource Capture()
     {
         bool isWalEmpty = Run(_db, "PRAGMA wal_checkpoint(TRUNCATE)") is 0L;
-        SqliteConnection reader = Connect(_db.DataSource, "BEGIN; SELECT 1 FROM checkpoint");
-        return new Source(reader, isWalEmpty ? File.OpenRead(_db.DataSource) : null, NewFile(".tmp"));
+        SqliteConnection reader = Connect(_state, "BEGIN; SELECT 1 FROM checkpoint");
+        return new Source(this, reader, isWalEmpty ? OpenShared(_state) : null, NewFile(".tmp"));
     }
 
-    public IDiskSnapshotSink BeginRestore() => new Sink(this, File.Create(NewFile(".tmp")));
+    // Every 8 MiB are written through. Flush(true) would hide errors, and one sync of gigabytes would hold up Raft's log.
+    public IDiskSnapshotSink BeginRestore() => new Sink(
+        this, new(NewFile(".tmp"), FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite, 8 << 20, FileOptions.WriteThrough));
+
     public void Dispose() => _db.Dispose();     // rolls back
     private string NewFile(string extension) => Path.Combine(_folder, $"{++_lastFile:D12}{extension}");
+    private static FileStream OpenShared(string file) => new(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+
+    // Windows does not delete a database while a snapshot reads it. The last of them tries again.
+    private void DeleteIfReplaced(string file)
+    {
+        if (file.Equals(_state, StringComparison.Ordinal)) { return; }
+        try { Array.ForEach([file, file + "-wal", file + "-shm"], File.Delete); } catch (IOException) { }
+    }
 
     // Setting the version is a write, so SQLite syncs the folder and whatever a killed process has left in the WAL.
-    private void Use(string file) => Run(_db = Connect(file, "PRAGMA journal_mode = WAL"), """
+    private void Use(string file) => Run(_db = Connect(_state = file, "PRAGMA journal_mode = WAL"), """
         CREATE TABLE IF NOT EXISTS items (key BLOB PRIMARY KEY, writes INTEGER, value BLOB);
         CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, data BLOB); PRAGMA user_version = 1; BEGIN
         """);
 
+    // Without fullfsync, macOS leaves a commit in the cache of the drive.
     private static SqliteConnection Connect(string file, string sql)
     {
         SqliteConnection db = new(new SqliteConnectionStringBuilder { DataSource = file, Pooling = false }.ToString());
-        try { db.Open(); Run(db, sql); return db; } catch { db.Dispose(); throw; }
+        try { db.Open(); Run(db, "PRAGMA fullfsync = ON"); Run(db, sql); return db; } catch { db.Dispose(); throw; }
     }
 
     private static object? Run(SqliteConnection db, string sql, params byte[][] values)
@@ -68,10 +81,12 @@ public sealed class SqliteStore : IDiskStateMachine
         return command.ExecuteScalar();
     }
 
-    private sealed class Source(SqliteConnection reader, FileStream? file, string spare) : ISnapshotSource
+    private sealed class Source(SqliteStore store, SqliteConnection reader, FileStream? file, string spare) : ISnapshotSource
     {
+        private readonly string _source = store._state;
+
         public int Read(Span<byte> buffer) => (file ??= Copy()).Read(buffer);
-        public void Dispose() { file?.Dispose(); reader.Dispose(); File.Delete(spare); }
+        public void Dispose() { file?.Dispose(); reader.Dispose(); File.Delete(spare); store.DeleteIfReplaced(_source); }
 
         private FileStream Copy()               // needed only while an earlier snapshot keeps the WAL from being emptied
         {
@@ -82,12 +97,11 @@ public sealed class SqliteStore : IDiskStateMachine
 
     private sealed class Sink(SqliteStore store, FileStream file) : IDiskSnapshotSink
     {
-        // One sync of gigabytes would hold up those of Raft's log, so there is one for every 8 MiB.
-        public void Write(ReadOnlySpan<byte> bytes) { file.Write(bytes); file.Flush(file.Position % (8 << 20) < bytes.Length); }
+        public void Write(ReadOnlySpan<byte> bytes) => file.Write(bytes);
         public void Dispose() { file.Dispose(); File.Delete(file.Name); }
         public void Verify()
         {
-            file.Flush(flushToDisk: true);
+            file.Flush();
             using SqliteConnection db = Connect(file.Name, "SELECT data FROM checkpoint");
             object? size = Run(db, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
             if (!file.Length.Equals(size)) { throw new InvalidDataException("the database is incomplete"); }
@@ -98,11 +112,11 @@ public sealed class SqliteStore : IDiskStateMachine
             file.Dispose();
             using (var db = Connect(file.Name, "PRAGMA journal_mode = DELETE"))
                 Run(db, "REPLACE INTO checkpoint VALUES (1, $1)", checkpoint);
-            (string old, string next) = (store._db.DataSource, store.NewFile(".db"));
+            (string old, string next) = (store._state, store.NewFile(".db"));
             File.Move(file.Name, next);         // from here on, Open finds the new state
             store.Dispose();
             store.Use(next);
-            Array.ForEach([old, old + "-wal", old + "-shm"], File.Delete);
+            store.DeleteIfReplaced(old);
         }
     }
 }

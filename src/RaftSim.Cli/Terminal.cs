@@ -100,6 +100,8 @@ public sealed record Terminal
         };
     }
 
-    // The console uses the encoding of the locale, but files and programs get UTF-8, which JSON requires.
-    private static TextWriter Plain(Stream stream) => TextWriter.Synchronized(new StreamWriter(stream) { AutoFlush = true });
+    // The console uses the encoding of the locale, but files and programs get UTF-8, which JSON requires. Their lines end alike
+    // on all systems, as those of Nomad do.
+    private static TextWriter Plain(Stream stream) =>
+        TextWriter.Synchronized(new StreamWriter(stream) { AutoFlush = true, NewLine = "\n" });
 }

@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using DotNext.IO.Log;
+using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 
@@ -13,8 +15,10 @@ namespace RaftSim.DotNext;
 /// DotNext calls its log through the interfaces that this class implements again. The members of the base class are the
 /// log itself.
 /// </remarks>
-internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAuditTrail
+internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
+    private const string OfState = "DotNext.Net.Cluster.Consensus.Raft.IPersistentState.";
+
     // Held during each change of the log's end, so that checking the term and writing the entry are one step.
     private readonly SemaphoreSlim _appending = new(1, 1);
 
@@ -76,7 +80,7 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
     public long Confirmed => _sent.Value?.Confirmed ?? 0;
 
     /// <summary>Begins a term in which this server leads without an election.</summary>
-    public async Task LeadAloneAsync(global::DotNext.Net.Cluster.ClusterMemberId self, CancellationToken token)
+    public async Task LeadAloneAsync(ClusterMemberId self, CancellationToken token)
     {
         // Without a new term, other servers could have copies of entries lost in a crash, with the same index and term
         // as new ones.
@@ -94,6 +98,26 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         await base.DisposeAsyncCore().ConfigureAwait(false);
         _appending.Dispose();
         _flushing.Dispose();
+    }
+
+    // A term and a vote must be durable before another server learns of them.
+    async ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token)
+    {
+        long term = await IncrementTermOfBase(this, member, token).ConfigureAwait(false);
+        _folder.EmptyDriveCache();
+        return term;
+    }
+
+    async ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
+    {
+        await UpdateTermOfBase(this, term, resetLastVote, token).ConfigureAwait(false);
+        _folder.EmptyDriveCache();
+    }
+
+    async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
+    {
+        await UpdateVoteOfBase(this, member, token).ConfigureAwait(false);
+        _folder.EmptyDriveCache();
     }
 
     // Handles AppendEntries on a follower.
@@ -196,7 +220,12 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         await _flushing.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            // This call flushes first.
+            // The next call flushes first, but it lets the entries be applied before the cache of the drive could be emptied.
+            if (_folder.HasDriveCache && endIndex > DurableIndex)
+            {
+                await FlushLockedAsync(token).ConfigureAwait(false);
+            }
+
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
             Confirm(endIndex, _overwrites);
             return count;
@@ -276,15 +305,27 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
         await _flushing.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            int overwrites = Volatile.Read(ref _overwrites);
-            long end = LastEntryIndex;
-            await FlushAsync(token).ConfigureAwait(false);
-            Confirm(end, overwrites);
+            await FlushLockedAsync(token).ConfigureAwait(false);
         }
         finally
         {
             _flushing.Release();
         }
+    }
+
+    private async ValueTask FlushLockedAsync(CancellationToken token)
+    {
+        int overwrites = Volatile.Read(ref _overwrites);
+        long end = LastEntryIndex;
+        await FlushAsync(token).ConfigureAwait(false);
+
+        // A heartbeat has written nothing.
+        if (end > DurableIndex)
+        {
+            _folder.EmptyDriveCache();
+        }
+
+        Confirm(end, overwrites);
     }
 
     private void Confirm(long index, int overwrites)
@@ -303,6 +344,16 @@ internal sealed class GatedLog : WriteAheadLog, IAuditTrail<IRaftLogEntry>, IAud
             _durable = Math.Min(_durable, from - 1);
         }
     }
+
+    // The base class implements these explicitly, so C# has no way to call them.
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.IncrementTermAsync))]
+    private static extern ValueTask<long> IncrementTermOfBase(WriteAheadLog log, ClusterMemberId member, CancellationToken token);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.UpdateTermAsync))]
+    private static extern ValueTask UpdateTermOfBase(WriteAheadLog log, long term, bool resetLastVote, CancellationToken token);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.UpdateVotedForAsync))]
+    private static extern ValueTask UpdateVoteOfBase(WriteAheadLog log, ClusterMemberId member, CancellationToken token);
 }
 
 /// <summary>The guards of a <see cref="GatedLog"/>.</summary>

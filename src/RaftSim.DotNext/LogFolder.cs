@@ -9,7 +9,7 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// Keeps the files of DotNext's log safe from a power failure. It creates each file before DotNext would, because DotNext
 /// neither makes the name durable nor restricts the mode. It also records when entries are being replaced, because DotNext
-/// overwrites them in place. Only one thread at a time may use it.
+/// overwrites them in place. Only one thread at a time may use it, apart from <see cref="EmptyDriveCache"/>.
 /// </summary>
 /// <param name="path">The folder of the log.</param>
 internal sealed class LogFolder(string path)
@@ -28,6 +28,9 @@ internal sealed class LogFolder(string path)
 
     /// <summary>Makes the names in a folder durable. Tests replace it to see when that happens.</summary>
     public Action<string> SyncFolder { get; init; } = FileSync.SyncFolder;
+
+    /// <summary>Whether DotNext's own writes leave the data in the cache of the drive, as on macOS.</summary>
+    public bool HasDriveCache { get; init; } = OperatingSystem.IsMacOS();
 
     /// <summary>The reason why a file could not be written; <see langword="null"/> if all could.</summary>
     public Exception? Fault => _fault;
@@ -111,6 +114,15 @@ internal sealed class LogFolder(string path)
         {
             Mark(0);
             _isReplacing = false;
+        }
+    }
+
+    /// <summary>Makes durable what DotNext has flushed. A full sync of any name empties the cache of the whole drive.</summary>
+    public void EmptyDriveCache()
+    {
+        if (HasDriveCache)
+        {
+            Write(() => SyncFolder(path));
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed record ClusterLayout(
     private const string FileName = "cluster.json";
     private const int PortsPerServer = 10;
 
-    private static readonly JsonSerializerOptions _format = new() { WriteIndented = true };
+    private static readonly JsonSerializerOptions _format = new() { WriteIndented = true, NewLine = "\n" };
 
     /// <summary>How many servers.</summary>
     [JsonIgnore]

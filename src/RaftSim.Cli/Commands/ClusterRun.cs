@@ -106,7 +106,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         int position = int.Parse(server.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
         ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster);
         ServerSettings.ApplyTags(_values, position, _layout.FormedBy, server);
-        server.Certificates = _certificates;
+        (server.Certificates, server.SystemTime) = (_certificates, _terminal.Time);
         _values.Require(server);
     }
 

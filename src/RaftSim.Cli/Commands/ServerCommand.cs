@@ -44,7 +44,7 @@ internal static class ServerCommand
         options.DataFolder = options.DataFolder is null ? null : Path.GetFullPath(options.DataFolder, terminal.Folder);
         using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
-        options.Certificates = certificates;
+        (options.Certificates, options.SystemTime) = (certificates, terminal.Time);
         IPEndPoint http = ServerSettings.EndPoint(values, KnownSettings.Http);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ServerHost server = new(options, new VariableStore(), loggers: loggers);

@@ -267,5 +267,6 @@ public static class SimulateCommand
     // If a world hangs, another thread flushes what this writer still has in memory.
     private static TextWriter? Open(string option, string? file, Terminal terminal) => file is null
         ? null
-        : OptionFile.Use(option, file, terminal.Folder, path => TextWriter.Synchronized(new StreamWriter(path)));
+        : OptionFile.Use(
+            option, file, terminal.Folder, path => TextWriter.Synchronized(new StreamWriter(path) { NewLine = "\n" }));
 }

@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Commands;
 internal static class SnapshotInspection
 {
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
-    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, IndentSize = 4 };
+    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, IndentSize = 4, NewLine = "\n" };
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Argument<string[]> file, Terminal terminal)

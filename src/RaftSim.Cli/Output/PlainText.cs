@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Spectre.Console;
@@ -72,6 +73,13 @@ internal static class PlainText
         public TextWriter Inner => inner;
 
         public override Encoding Encoding => inner.Encoding;
+
+        [AllowNull]
+        public override string NewLine
+        {
+            get => inner.NewLine;
+            set => inner.NewLine = value;
+        }
 
         public override void Write(char value) => Write(value.ToString());
 

@@ -5,6 +5,9 @@ internal sealed class ScratchFolder
 {
     private string? _path;
 
+    /// <summary>The environment variable that names the system's folder for temporary files.</summary>
+    public static string Variable => OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
+
     /// <summary>The path of the folder. Throws <see cref="IOException"/> if it cannot be created.</summary>
     public string Path => _path ??= Create();
 
@@ -26,9 +29,9 @@ internal sealed class ScratchFolder
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            string parent = System.IO.Path.GetTempPath();
             throw new IOException(
-                $"no folder can be created in {System.IO.Path.GetTempPath()}: specify a data folder, or set TMPDIR. {e.Message}",
-                e);
+                $"no folder can be created in {parent}: specify a data folder, or set {Variable}. {e.Message}", e);
         }
     }
 }

@@ -69,7 +69,8 @@ internal static class TemporaryFile
             get => base.Capacity;
             set => base.Capacity = value < 2 * BytesMax
                 ? value
-                : throw new IOException($"more than {BytesMax} bytes need a temporary file; set TMPDIR to a folder. {whyNoFile}");
+                : throw new IOException(
+                    $"more than {BytesMax} bytes need a temporary file; set {ScratchFolder.Variable} to a folder. {whyNoFile}");
         }
     }
 }

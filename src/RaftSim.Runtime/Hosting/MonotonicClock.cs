@@ -13,15 +13,17 @@ internal sealed class MonotonicClock
 
     private readonly TimeProvider _time;
     private readonly long _origin;
-    private readonly bool _isSystem;
 
-    public MonotonicClock(TimeProvider time)
+    public MonotonicClock(TimeProvider time, bool isSystem = false)
     {
         _time = time;
-        _isSystem = ReferenceEquals(time, TimeProvider.System);
+        IsSystem = isSystem;
         _origin = time.GetTimestamp();
         WallClockOrigin = StartTime = OriginBy(time.GetUtcNow(), default);
     }
+
+    /// <summary>Whether this is the machine's clock, so that a thread can sleep until a deadline.</summary>
+    public bool IsSystem { get; }
 
     /// <summary>The wall clock at the creation of this clock. It never changes.</summary>
     public WallTime StartTime { get; }
@@ -69,7 +71,7 @@ internal sealed class MonotonicClock
 
         // The time is rounded up, because waking before the deadline would only cost another round.
         long milliseconds = Math.Min(((nanos - 1) / NanosPerMillisecond) + 1, int.MaxValue);
-        if (_isSystem)
+        if (IsSystem)
         {
             // This does not use a timer of the thread pool, because an exhausted pool must not delay heartbeats.
             signal.Wait((int)milliseconds);

@@ -372,10 +372,16 @@ public sealed class RaftServerOptions
         }
     }
 
+    /// <inheritdoc cref="TcpTransportOptions.SystemTime"/>
+    internal TimeProvider SystemTime { get; set; } = TimeProvider.System;
+
     /// <summary>Returns the settings of the TCP transport.</summary>
     internal TcpTransportOptions ToTcpOptions()
     {
-        TcpTransportOptions options = new() { Listen = OwnPlace.Of(this).Listen, Certificates = Certificates };
+        TcpTransportOptions options = new()
+        {
+            Listen = OwnPlace.Of(this).Listen, Certificates = Certificates, SystemTime = SystemTime,
+        };
         return Tcp?.Invoke(options) ?? options;
     }
 

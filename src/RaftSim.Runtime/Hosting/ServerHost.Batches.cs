@@ -17,7 +17,7 @@ public sealed partial class ServerHost
     internal int HeldCount => _inbox.HeldCount;
 
     // Another clock than the system's may never reach the limit.
-    private bool MayGather => _options.Engine is null && _time == TimeProvider.System;
+    private bool MayGather => _options.Engine is null && _clock.IsSystem;
 
     // Reads without locks. A wrong result only makes a batch smaller, or leaves it to the time limit of the inbox.
     private bool IsBatchDue => _calls.IsBatchDue(_inbox.HeldCount);

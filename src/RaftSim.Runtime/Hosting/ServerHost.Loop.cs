@@ -46,6 +46,7 @@ public sealed partial class ServerHost
     {
         try
         {
+            using FineTimers timers = new();
             while (_inbox.TryTake(_node!.NextDeadline, out ReadOnlySpan<ServerInput> inputs))
             {
                 _pause.Pass();

@@ -82,12 +82,12 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _stateMachine = stateMachine;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? options.SystemTime;
         _loggers = loggers ?? NullLoggerFactory.Instance;
         _logger = _loggers.CreateLogger<ServerHost>();
         _eventLogger = _loggers.CreateLogger(EventLogCategory);
         _parts = parts;
-        _clock = new MonotonicClock(_time);
+        _clock = new MonotonicClock(_time, isSystem: _time == options.SystemTime);
         _inbox = new Inbox(_clock, ReceivedMax);
         _traces = new ServerTraces(options.Name, _time);
         _metrics = new ServerMetrics(meters, options, _time, new MeasuredParts(

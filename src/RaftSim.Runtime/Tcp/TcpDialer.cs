@@ -106,6 +106,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         try
         {
             TcpSockets.Prepare(socket, owner.Options.WriteTimeout);
+            TcpSockets.ReportRefusalAtOnce(socket);
             await socket.ConnectAsync(candidate, cancellation).ConfigureAwait(false);
             if (certificates is not null)
             {

@@ -9,6 +9,9 @@ internal static class TcpSockets
     // Linux, include/uapi/linux/tcp.h: how long sent data may stay unacknowledged. .NET has no name for it.
     private const int TcpUserTimeout = 18;
 
+    // Windows, mstcpip.h: SIO_TCP_INITIAL_RTO.
+    private const int TcpInitialRto = unchecked((int)0x9800_0011);
+
     // An idle connection is broken after this many lost keepalives, a second apart.
     private const int KeepAlives = 3;
     private const int KeepAliveIdleSecondsMax = 5;
@@ -28,13 +31,27 @@ internal static class TcpSockets
         int idleSeconds = (int)Math.Clamp(writeTimeout.TotalSeconds - KeepAlives, 1, KeepAliveIdleSecondsMax);
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAlives);
+        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds));
+        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1));
+        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAlives));
         if (OperatingSystem.IsLinux())
         {
             int milliseconds = Math.Max((int)writeTimeout.TotalMilliseconds, (idleSeconds + KeepAlives) * 1_000);
-            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(milliseconds));
+            Tune(() => socket.SetRawSocketOption(
+                (int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(milliseconds)));
+        }
+    }
+
+    /// <summary>
+    /// Makes a socket report at once that its connection is refused, which shows that a leader has died. Windows would try again
+    /// for 2 s. It then does not repeat a lost attempt either, but every caller does.
+    /// </summary>
+    public static void ReportRefusalAtOnce(Socket socket)
+    {
+        if (OperatingSystem.IsWindowsVersionAtLeast(10, 0, 16299))
+        {
+            // TCP_INITIAL_RTO_PARAMETERS: the usual round trip time, and TCP_INITIAL_RTO_NO_SYN_RETRANSMISSIONS.
+            Tune(() => socket.IOControl(TcpInitialRto, [0xff, 0xff, 0xfe, 0], null));
         }
     }
 
@@ -83,5 +100,18 @@ internal static class TcpSockets
         }
 
         socket.Dispose();
+    }
+
+    // These settings only make a failure known sooner. Some systems lack them, such as Windows Server 2016.
+    private static void Tune(Action set)
+    {
+        try
+        {
+            set();
+        }
+        catch (SocketException)
+        {
+            // The system's own timing applies.
+        }
     }
 }

@@ -59,7 +59,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         options.Validate();
         Options = options;
         Logger = logger ?? NullLogger.Instance;
-        Time = time ?? TimeProvider.System;
+        Time = time ?? options.SystemTime;
         Closing = _closing.Token;
         _incomingMax = OpenFiles.ConnectionsMax(options.IncomingMax);
         FrameMemory = new(options.IncomingFrameBytesMax);

@@ -86,6 +86,12 @@ public sealed record TcpTransportOptions
     /// </summary>
     internal int PeersMax { get; init; } = 2 * Limits.ConfigurationServersMax;
 
+    /// <summary>
+    /// The machine's clock: it advances without help, and never faster than real time. Tests use one that stands still while
+    /// their process does.
+    /// </summary>
+    internal TimeProvider SystemTime { get; init; } = TimeProvider.System;
+
     /// <summary>Looks up the addresses of a host name.</summary>
     internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 

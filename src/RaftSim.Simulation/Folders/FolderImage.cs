@@ -5,8 +5,8 @@ namespace RaftSim.Simulation.Folders;
 /// <summary>The content of a real folder at one moment: what a process that is killed then leaves behind.</summary>
 internal sealed class FolderImage
 {
-    // SQLite maps this file into memory, and builds it again when it opens a database that no process has open.
-    private const string SharedMemory = "-shm";
+    // The errors of Windows for a file that is open without sharing, and for one with a locked range.
+    private const int SharingViolation = unchecked((int)0x8007_0020), LockViolation = unchecked((int)0x8007_0021);
 
     // An append may consist of many writes, so it is hit more often than the moment between two files.
     private const int CutsPerAppend = 4;
@@ -18,15 +18,24 @@ internal sealed class FolderImage
     /// <summary>The folders inside it, by relative path.</summary>
     public string[] Folders { get; }
 
-    /// <summary>Reads a folder.</summary>
-    public static FolderImage Of(string folder)
+    /// <summary>
+    /// Reads a folder. Returns <see langword="null"/> if Windows hides the content of a file, because it is open without sharing.
+    /// </summary>
+    public static FolderImage? Of(string folder)
     {
         SortedDictionary<string, byte[]> files = new(StringComparer.Ordinal);
         foreach (string path in Directory.GetFiles(folder, "*", SearchOption.AllDirectories))
         {
-            if (TryRead(path) is { } content)
+            try
             {
-                files.Add(Path.GetRelativePath(folder, path), content);
+                if (!IsRebuilt(path) && TryRead(path) is { } content)
+                {
+                    files.Add(Path.GetRelativePath(folder, path), content);
+                }
+            }
+            catch (IOException e) when (e.HResult is SharingViolation or LockViolation)
+            {
+                return null;
             }
         }
 
@@ -54,8 +63,7 @@ internal sealed class FolderImage
     public string[] ChangedIn(FolderImage later) =>
     [
         .. _files.Keys.Union(later._files.Keys, StringComparer.Ordinal).Where(name =>
-            !name.EndsWith(SharedMemory, StringComparison.Ordinal)
-            && !(Content(name) is { } old && later.Content(name) is { } now && old.AsSpan().SequenceEqual(now))),
+            !(Content(name) is { } old && later.Content(name) is { } now && old.AsSpan().SequenceEqual(now))),
     ];
 
     /// <summary>
@@ -68,7 +76,7 @@ internal sealed class FolderImage
     public FolderImage Between(FolderImage later, IReadOnlyList<FileChange> changes, Prng random)
     {
         string[] changed = ChangedIn(later);
-        FileChange[] steps = [.. changes.Where(static step => !step.Name.EndsWith(SharedMemory, StringComparison.Ordinal))];
+        FileChange[] steps = [.. changes.Where(static step => !IsRebuilt(step.Name))];
         if (!Folders.SequenceEqual(later.Folders, StringComparer.Ordinal)
             || changed.Except(steps.Select(static step => step.Name), StringComparer.Ordinal).Any())
         {
@@ -100,12 +108,21 @@ internal sealed class FolderImage
         return states[(int)random.Below((ulong)states.Count)];
     }
 
+    // SQLite maps this file into memory, and builds it again when it opens a database that no process has open.
+    private static bool IsRebuilt(string name) => name.EndsWith("-shm", StringComparison.Ordinal);
+
     // A state machine may lock its files against other readers in .NET, or delete some on a thread of its own.
     private static byte[]? TryRead(string path)
     {
         try
         {
-            using SafeFileHandle file = OperatingSystem.IsLinux()
+            // A file that only serves as a lock need not be opened.
+            if (new FileInfo(path).Length == 0)
+            {
+                return [];
+            }
+
+            using SafeFileHandle file = OperatingSystem.IsLinux() || OperatingSystem.IsMacOS()
                 ? Linux.OpenDespiteLocks(path)
                 : File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
             using FileStream stream = new(file, FileAccess.Read, bufferSize: 0);

@@ -17,7 +17,7 @@ internal sealed class FolderWatch : IDisposable
     private const int HeaderBytes = 16;
 
     private readonly string _folder;
-    private readonly FolderImage _before;
+    private readonly FolderImage? _before;
     private readonly SafeFileHandle? _queue;
     private readonly SortedDictionary<int, string> _watched = [];
     private readonly byte[] _buffer = new byte[16 << 10];
@@ -29,28 +29,25 @@ internal sealed class FolderWatch : IDisposable
         if (OperatingSystem.IsLinux())
         {
             _queue = Linux.NewQueue();
-            foreach (string inner in _before.Folders.Append(""))
+            foreach (string inner in _before!.Folders.Append(""))
             {
                 _watched[Linux.Watch(_queue, Path.Combine(folder, inner), Events)] = inner;
             }
         }
     }
 
-    /// <summary>Returns a state that the folder has had meanwhile; <see langword="null"/> if nothing has changed.</summary>
-    public FolderImage? Interrupt(Prng random)
-    {
-        (FolderImage after, IReadOnlyList<FileChange> changes) = Finish();
-        return _before.ChangedIn(after).Length == 0 ? null : _before.Between(after, changes, random);
-    }
+    /// <summary>
+    /// Returns a state that the folder has had meanwhile; <see langword="null"/> if nothing has changed, or if it cannot be read.
+    /// </summary>
+    public FolderImage? Interrupt(Prng random) =>
+        _before is not null && FolderImage.Of(_folder) is { } after && _before.ChangedIn(after).Length > 0
+            ? _before.Between(after, ChangesUntil(after), random)
+            : null;
 
-    /// <summary>Returns the current state, and the changes that are known.</summary>
-    public (FolderImage After, IReadOnlyList<FileChange> Changes) Finish()
-    {
-        FolderImage after = FolderImage.Of(_folder);
-        return (after, _queue is null
-            ? [.. _before.ChangedIn(after).Take(1).Select(static name => new FileChange(name, FileChangeKind.Written))]
-            : ReadChanges(_queue) ?? []);
-    }
+    /// <summary>Returns the changes that are known to have led to the current state. Each is returned only once.</summary>
+    public IReadOnlyList<FileChange> ChangesUntil(FolderImage after) => _queue is null
+        ? [.. _before!.ChangedIn(after).Take(1).Select(static name => new FileChange(name, FileChangeKind.Written))]
+        : ReadChanges(_queue) ?? [];
 
     public void Dispose() => _queue?.Dispose();
 

@@ -6,6 +6,9 @@ internal interface IStateFolder
     /// <summary>The path that the state machine is given.</summary>
     string Path { get; }
 
+    /// <summary>Whether <see cref="Copy"/> is possible now. Windows does not let a locked file be read.</summary>
+    bool CanBeCopied => true;
+
     /// <summary>Begins to follow the changes, for <see cref="TryInterrupt"/>.</summary>
     void Watch();
 

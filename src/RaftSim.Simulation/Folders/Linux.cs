@@ -4,14 +4,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace RaftSim.Simulation.Folders;
 
-/// <summary>The calls of Linux that .NET does not offer in this form.</summary>
+/// <summary>The calls of Linux that .NET does not offer in this form. macOS has the first one, too.</summary>
 internal static class Linux
 {
     private const int NonBlocking = 0x800;
     private const int CloseOnExec = 0x80000;
+    private const int CloseOnExecOfMacOS = 0x100_0000;
 
     /// <summary>Opens a file for reading, without the advisory lock by which .NET implements <see cref="FileShare"/>.</summary>
-    public static SafeFileHandle OpenDespiteLocks(string path) => new(Checked(Open(Text(path), CloseOnExec)), ownsHandle: true);
+    public static SafeFileHandle OpenDespiteLocks(string path) =>
+        new(Checked(Open(Text(path), OperatingSystem.IsMacOS() ? CloseOnExecOfMacOS : CloseOnExec)), ownsHandle: true);
 
     /// <summary>Creates a queue of inotify, which <see cref="ReadWaiting"/> reads.</summary>
     public static SafeFileHandle NewQueue() => new(Checked(InotifyInit(NonBlocking | CloseOnExec)), ownsHandle: true);

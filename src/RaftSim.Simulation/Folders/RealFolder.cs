@@ -11,6 +11,8 @@ internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
 
     public string Path { get; } = scratch.NewFolder();
 
+    public bool CanBeCopied => !OperatingSystem.IsWindows() || FolderImage.Of(Path) is not null;
+
     public void Watch() => _watch = new FolderWatch(Path);
 
     public bool TryInterrupt(Prng random)
@@ -23,10 +25,12 @@ internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
     public void End(Action close, Prng random)
     {
         EndWatch();
-        FolderImage left = _interrupted ?? FolderImage.Of(Path);
+        FolderImage? left = _interrupted ?? FolderImage.Of(Path);
         _interrupted = null;
         close();
-        left.WriteTo(Path);
+
+        // Files that could not be read stay as the state machine has closed them.
+        left?.WriteTo(Path);
     }
 
     public void Wipe()
@@ -38,7 +42,8 @@ internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
     public IStateFolder Copy(Prng random)
     {
         RealFolder copy = new(scratch);
-        FolderImage.Of(Path).WriteTo(copy.Path);
+        (FolderImage.Of(Path) ?? throw new InvalidOperationException("a locked state cannot be copied: stop its server first"))
+            .WriteTo(copy.Path);
         return copy;
     }
 

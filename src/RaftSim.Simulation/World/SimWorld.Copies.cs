@@ -103,6 +103,7 @@ public sealed partial class SimWorld
     internal bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax
         && IsHere(server)
         && _servers[server].Doom == PendingDiskLoss.None
+        && _servers[server].StateFolder is not { CanBeCopied: false }
         && _servers[server].Status.Configuration.VoterCount > (isInPlace ? 2 : 1);
 
     /// <summary>Returns a server or a copy, by its number.</summary>

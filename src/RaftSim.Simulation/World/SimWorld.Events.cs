@@ -337,7 +337,7 @@ public sealed partial class SimWorld
         catch (ViolationException violation)
         {
             _violation = new Violation(violation.Checker, Now, violation.Message);
-            Trace?.WriteLine($"{Now} FAILED {violation.Checker}: {violation.Message}");
+            Trace?.Write($"{Now} FAILED {violation.Checker}: {violation.Message}\n");
             Trace?.Flush();
             throw new SimulationFailedException(Result);
         }

@@ -35,7 +35,7 @@ public sealed partial class SimWorld
     /// <summary>Reports something that happens to the world, as opposed to an action of its servers.</summary>
     internal void Say(string what)
     {
-        Trace?.WriteLine($"{Now} {what}");
+        Trace?.Write($"{Now} {what}\n");
         Stage?.Teller?.Said(what);
         Record?.Said(what, _cause is int place ? Decisions?.Entries[place].Decision : null);
         if (_cause is int cause)
@@ -46,7 +46,7 @@ public sealed partial class SimWorld
 
     private void Say(SimServer server, string what) => Say($"s{server.Number} {what}");
 
-    private void Tell(SimServer server, string what) => Trace?.WriteLine($"{Now} s{server.Number} {what}");
+    private void Tell(SimServer server, string what) => Trace?.Write($"{Now} s{server.Number} {what}\n");
 
     private void TellMessage(SimServer server, int from, in Envelope envelope)
     {
@@ -80,7 +80,7 @@ public sealed partial class SimWorld
 
     private void TellFate(int from, int to, in Envelope envelope, string what)
     {
-        Trace?.WriteLine($"{Now} s{from} -> s{to} {NameOf(envelope)} {what}");
+        Trace?.Write($"{Now} s{from} -> s{to} {NameOf(envelope)} {what}\n");
         Record?.Messages.Befell(from, to, envelope, what);
     }
 

@@ -12,7 +12,7 @@ internal static class AclText
     private const string Expiry = "ExpirationTime";
 
     private static readonly JsonSerializerOptions _line = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private static readonly JsonSerializerOptions _indented = new(_line) { WriteIndented = true, IndentSize = 4 };
+    private static readonly JsonSerializerOptions _indented = new(_line) { WriteIndented = true, IndentSize = 4, NewLine = "\n" };
 
     /// <summary>Prints one token.</summary>
     public static void Token(AclCall call, JsonObject token)

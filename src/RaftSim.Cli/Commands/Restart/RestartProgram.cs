@@ -12,26 +12,16 @@ internal sealed class RestartProgram
     private readonly string _command;
     private readonly Terminal _terminal;
 
-    // The program and its arguments before the name of the server.
+    // On Unix, the arguments of the shell before the name of the server.
     private readonly string[] _words;
 
     /// <summary>Finds the program, so that a wrong name is refused before anything has happened.</summary>
     public RestartProgram(string command, Terminal terminal)
     {
         (_command, _terminal) = (command, terminal);
-        if (OperatingSystem.IsWindows())
-        {
-            _words = [terminal.Variable("ComSpec") ?? "cmd.exe", "/c", command];
-        }
-        else if (IsLine)
-        {
-            _words = [Shell, "-c", command, "raftsim"];
-        }
-        else
-        {
-            // Only a shell can run a script without a #! line.
-            _words = [Shell, "-c", "exec \"$@\"", "raftsim", Find()];
-        }
+
+        // Only a shell can run a script without a #! line.
+        _words = IsLine || OperatingSystem.IsWindows() ? ["-c", command, "raftsim"] : ["-c", "exec \"$@\"", "raftsim", Find()];
     }
 
     private bool IsLine => Unquoted.Contains(Placeholder, StringComparison.Ordinal);
@@ -46,7 +36,7 @@ internal sealed class RestartProgram
     public async Task RunAsync(string server, TimeSpan timeout, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        using Process process = new() { StartInfo = new(_words[0], [.. _words[1..], server]) };
+        using Process process = new() { StartInfo = StartOf(server) };
         process.StartInfo.WorkingDirectory = _terminal.Folder;
         try
         {
@@ -67,6 +57,19 @@ internal sealed class RestartProgram
         {
             throw new UsageException($"{For(server)} failed with exit code {process.ExitCode}; check that {server} runs");
         }
+    }
+
+    // The shell of Windows has no parameters, so the name becomes a part of the line, where it must not act as a command.
+    private ProcessStartInfo StartOf(string server)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return new(Shell, [.. _words, server]);
+        }
+
+        return server.All(static letter => char.IsLetterOrDigit(letter) || letter is '-' or '_' or '.')
+            ? WindowsShell.StartOf(For(server), _terminal)
+            : throw new UsageException($"\"{server}\": on Windows, a name must be letters, digits, '-', '_' and '.'");
     }
 
     private static bool IsExecutable(string path) => File.Exists(path) && (OperatingSystem.IsWindows()

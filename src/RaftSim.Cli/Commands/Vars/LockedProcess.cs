@@ -114,7 +114,7 @@ internal sealed class LockedProcess : IDisposable
 
     private ProcessStartInfo StartOf(string[] command, bool usesShell) => (OperatingSystem.IsWindows(), usesShell) switch
     {
-        (true, true) => new(_terminal.Variable("ComSpec") ?? "cmd.exe", "/c " + string.Join(' ', command)),
+        (true, true) => WindowsShell.StartOf(string.Join(' ', command), _terminal),
         (true, false) => new(command[0], command[1..]),
         (false, true) => new(_terminal.Variable("SHELL") ?? "/bin/sh", ["-c", string.Join(' ', command)]),
 

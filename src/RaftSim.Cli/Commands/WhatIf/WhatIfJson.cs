@@ -8,7 +8,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary>Writes answers as one JSON object. docs/WHAT_IF.md lists the fields.</summary>
 internal static class WhatIfJson
 {
-    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true };
+    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, NewLine = "\n" };
 
     /// <summary>Returns the answer to one question.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome) =>
