@@ -21,12 +21,12 @@ public abstract class DiskConformance
     [Fact]
     public void List_is_in_ordinal_order()
     {
-        foreach (string name in new[] { "b", "a-2", "B", "a", "a-10" })
+        foreach (string name in new[] { "b", "a-2", "C", "a", "a-10" })
         {
             Ok(new(1, DiskOpKind.Create, new(name)));
         }
 
-        Assert.Equal(["B", "a", "a-10", "a-2", "b"], Names());
+        Assert.Equal(["C", "a", "a-10", "a-2", "b"], Names());
     }
 
     // Goal: a new disk is empty.

@@ -109,7 +109,8 @@ internal static partial class SourceRules
     [GeneratedRegex(@"\b(class|struct|interface|record|enum)\s+\w*(Manager|Helper|Helpers|Utils|Utility|Base|Impl)\b")]
     private static partial Regex EmptyName();
 
-    [GeneratedRegex(@"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=|DateTime(Offset)?\.(Utc)?Now")]
+    [GeneratedRegex(
+        @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]
     private static partial Regex Sleep();
 
     [GeneratedRegex(@"Random\.Shared|new Random\(|\[Property(?!.*\bReplay = )|\.(Quick|Verbose)Check")]
@@ -127,7 +128,7 @@ internal static partial class SourceRules
     [GeneratedRegex(@"(?<![\w.])/(home|work|root|Users)/\w|\b[A-Z]:\\+Users\b")]
     private static partial Regex Home();
 
-    [GeneratedRegex(@"^\s*\[(Fact|Theory|Property)\b")]
+    [GeneratedRegex(@"^\s*\[(FactOn|Fact|TheoryOn|Theory|Property)\b")]
     private static partial Regex Test();
 
     [GeneratedRegex(@"^\s*(public|internal)\s.*?(?<name>\w+)(<\w+>)?\(")]

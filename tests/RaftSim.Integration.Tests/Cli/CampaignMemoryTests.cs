@@ -1,4 +1,5 @@
 using RaftSim.Cli.Commands;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Simulation;
 
@@ -68,7 +69,7 @@ public sealed class CampaignMemoryTests : IDisposable
     }
 
     // Goal: the second start is the same process, so signals reach the campaign, and its caller gets the exit code.
-    [Fact]
+    [FactOn(Systems.Unix)]
     public async Task A_campaign_that_started_again_is_interrupted_as_usual()
     {
         await using ChildServer run = ChildServer.Start(

@@ -11,7 +11,6 @@ internal sealed class ChildServer : IAsyncDisposable
     private const int FirstPort = 10_000;
     private const int PortCount = 10_000;
 
-    // The election timeout is long, so that a busy machine does not cause elections.
     public static readonly string[] Timings =
     [
         "--election-timeout", "2s", "--announce-interval", "100ms", "--failure-timeout", "1500ms",
@@ -94,6 +93,10 @@ internal sealed class ChildServer : IAsyncDisposable
             .Where(IsFree).Take(count),
     ];
 
+    /// <summary>Whether a reply of the API only says that there was no leader, or that it was lost meanwhile.</summary>
+    public static bool LacksLeader(string reply) => reply is "No cluster leader" or "Not ready to serve consistent reads"
+        || reply.StartsWith("outcome unknown", StringComparison.Ordinal);
+
     /// <summary>Kills the process like kill -9.</summary>
     public async Task KillAsync()
     {
@@ -101,11 +104,24 @@ internal sealed class ChildServer : IAsyncDisposable
         await _process.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
     }
 
-    /// <summary>Sends SIGTERM or another signal, and returns the exit code.</summary>
-    public async Task<int> TerminateAsync(string signal = "TERM")
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
+    public async Task<int> TerminateAsync()
     {
-        await SignalAsync(signal);
+        await SignalAsync("TERM");
         return await EndAsync();
+    }
+
+    /// <summary>Stops a server as an operator does, with exit code 0. Windows has no signals, so it is killed there.</summary>
+    public async Task StopAsync()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            await KillAsync();
+        }
+        else
+        {
+            Assert.Equal(0, await TerminateAsync());
+        }
     }
 
     /// <summary>Sends a signal.</summary>

@@ -52,7 +52,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             configuration = await GetAsync(addresses[0], "/v1/operator/autopilot/configuration");
             Assert.Contains("\"LastContactThreshold\":\"500ms\"", configuration, StringComparison.Ordinal);
             Assert.Equal(0, await run.InterruptAsync());
-            Assert.Equal("", run.Error.Text);
+            Assert.True(run.Error.Text is "", run.Error.Text);
             Assert.Equal(2, run.Out.Text.Split("autopilot configuration written").Length);
         }
 

@@ -206,7 +206,7 @@ public sealed class ClusterReadingTests
             options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
             options.ReconciliationEnabled = false;
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
         await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
         await api.StartAsync();
 

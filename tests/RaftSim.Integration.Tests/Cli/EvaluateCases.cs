@@ -45,8 +45,8 @@ internal static class EvaluateCases
     /// <summary>Runs the command without a separate thread.</summary>
     public static async Task<(int Exit, string Out, string Error)> AskAsync(string table, string lines)
     {
-        await using StringWriter output = new();
-        await using StringWriter error = new();
+        await using StringWriter output = new() { NewLine = "\n" };
+        await using StringWriter error = new() { NewLine = "\n" };
         Terminal terminal = new()
         {
             In = new StringReader(lines),

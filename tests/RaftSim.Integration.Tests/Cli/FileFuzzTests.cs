@@ -100,7 +100,7 @@ public sealed class FileFuzzTests
 
     private static string? Evaluate(string table, string text)
     {
-        using StringWriter errors = new();
+        using StringWriter errors = new() { NewLine = "\n" };
 
         // A file cannot hold half of a surrogate pair.
         string read = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));

@@ -32,7 +32,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         TlsOptions files = _authority.Issue(isForLoopback: false);
-        X509Certificate2 certificate = X509Certificate2.CreateFromPemFile(files.CertFile, files.KeyFile);
+        X509Certificate2 certificate = TestAuthority.Load(files);
         Directory.CreateDirectory(_authority.PathOf("all/more"));
         File.Copy(_authority.CaFile, _authority.PathOf("all/more/ca.crt"));
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -142,8 +142,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
         await using LocalCluster cluster = await Quick.StartAsync();
-        await using WebApplication api =
-            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet), "127.0.0.1:0");
+        await using WebApplication api = OperatorWebHost.Create((await Quick.SettledAsync(cluster)).Leader, "127.0.0.1:0");
         await api.StartAsync();
         string address = api.Urls.Single().Replace("://", "://me:hush@", StringComparison.Ordinal);
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
-using Microsoft.Extensions.Time.Testing;
-using RaftSim.Cli;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 
@@ -21,7 +20,7 @@ public sealed partial class HangUpTests : IDisposable
     public void Dispose() => _authority.Dispose();
 
     // Goal: after SIGHUP every server of the process uses the new files. Files that are not valid change nothing.
-    [Theory]
+    [TheoryOn(Systems.Unix)]
     [InlineData(Server, 1)]
     [InlineData(Cluster, 2)]
     public async Task SIGHUP_reads_the_files_again(string command, int servers)
@@ -63,7 +62,7 @@ public sealed partial class HangUpTests : IDisposable
     }
 
     // Goal: a server that was started with nohup gets the signal, too.
-    [Fact]
+    [FactOn(Systems.Unix)]
     public async Task SIGHUP_arrives_after_nohup()
     {
         await using ChildServer server =
@@ -76,7 +75,7 @@ public sealed partial class HangUpTests : IDisposable
     }
 
     // Goal: a cluster in a terminal goes on after a SIGHUP from an operator, and stops cleanly when the terminal hangs up.
-    [Fact]
+    [FactOn(Systems.Unix)]
     public async Task A_cluster_stops_with_its_terminal()
     {
         // script makes the terminal. The shell in it acts like an interactive one, and reports the end through a named pipe.
@@ -103,30 +102,6 @@ public sealed partial class HangUpTests : IDisposable
         await terminal.KillAsync();
 
         Assert.Equal("exit code 0", await end.Out.WaitForAsync("exit code"));
-    }
-
-    // Goal: the signal means a hang-up only if the terminal is lost at about the same time, before or after.
-    [Theory]
-    [InlineData(0, true)]
-    [InlineData(1, true)]
-    [InlineData(-1, true)]
-    [InlineData(60, false)]
-    [InlineData(-60, false)]
-    public void SIGHUP_stops_the_program_only_when_the_terminal_is_lost(int secondsFromLossToSignal, bool isHangUp)
-    {
-        FakeTimeProvider time = new();
-        int ties = 2;
-        bool hasHungUp = false;
-        using TerminalWatch watch = new(() => ties, () => hasHungUp = true, time);
-
-        for (int second = -60; second <= 60; second++)
-        {
-            ties = second < 0 ? 2 : 1;
-            _ = second == secondsFromLossToSignal && watch.Signal();
-            time.Advance(TimeSpan.FromSeconds(1));
-        }
-
-        Assert.Equal(isHangUp, hasHungUp);
     }
 
     private Task WriteTokenAsync(string secret) => File.WriteAllTextAsync(

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Cli;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -19,6 +20,7 @@ internal sealed class InProcess : IAsyncDisposable
             Out = Out,
             Error = Error,
             Folder = folder,
+            Time = Computes(args) ? new FakeTimeProvider(TimeProvider.System.GetUtcNow()) : RunningTime.Clock,
             CatchInterruption = () => _interruption.Token,
             Environment = environment ?? new Dictionary<string, string>(StringComparer.Ordinal),
         };
@@ -57,7 +59,7 @@ internal sealed class InProcess : IAsyncDisposable
         int exit, string folder, Func<Terminal, Terminal>? with, params string[] args)
     {
         await using InProcess run = new(folder, null, args, with);
-        int ended = await run.Exit.WaitAsync(Quick.SafetyNet);
+        int ended = await run.Exit.WaitAsync(Computes(args) ? Timeout.InfiniteTimeSpan : Quick.SafetyNet);
         Assert.True(ended == exit, $"ended with {ended}: {run.Error.Text}");
         return (run.Out.Text, run.Error.Text);
     }
@@ -87,4 +89,8 @@ internal sealed class InProcess : IAsyncDisposable
         await Out.DisposeAsync();
         await Error.DisposeAsync();
     }
+
+    // How long these take depends on the machine alone. So they have no time limit, and their clock stands still, which keeps
+    // lines of progress out of their output.
+    private static bool Computes(string[] args) => args is ["simulate" or "what-if" or "storage", ..];
 }

@@ -12,6 +12,8 @@ internal sealed class Lines : TextWriter
     private readonly StringBuilder _all = new();
     private readonly StringBuilder _line = new();
 
+    public Lines() => NewLine = "\n";
+
     public override Encoding Encoding => Encoding.UTF8;
 
     /// <summary>All text that has been printed so far.</summary>

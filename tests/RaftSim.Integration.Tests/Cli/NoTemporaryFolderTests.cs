@@ -7,6 +7,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests processes that cannot create a file in the system's folder for temporary files.</summary>
 public sealed class NoTemporaryFolderTests : IDisposable
 {
+    private static readonly string _variable = OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
+
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
@@ -16,7 +18,7 @@ public sealed class NoTemporaryFolderTests : IDisposable
     [Theory]
     [InlineData(Engines.Builtin, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
     [InlineData(Engines.DotNext, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
-    [InlineData(Engines.Builtin, "--ephemeral", "more than 67108864 bytes need a temporary file; set TMPDIR to a folder.")]
+    [InlineData(Engines.Builtin, "--ephemeral", "more than 67108864 bytes need a temporary file; set VARIABLE to a folder.")]
     public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
     {
         await using ChildServer server = Start(
@@ -39,6 +41,7 @@ public sealed class NoTemporaryFolderTests : IDisposable
 
         (_, string error) =
             await InProcess.EndAsync(1, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        aboutLarge = aboutLarge.Replace("VARIABLE", _variable, StringComparison.Ordinal);
         Assert.Contains($"500 (failed to restore from snapshot: {aboutLarge}", error.Split('\n')[^2], StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder.Path, "raftsim-*", SearchOption.AllDirectories));
     }
@@ -49,15 +52,17 @@ public sealed class NoTemporaryFolderTests : IDisposable
     {
         await using ChildServer server = Start(
             "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", "dotnext", "--ephemeral");
-        await server.Error.WaitForAsync("missing" + Path.DirectorySeparatorChar + ": specify a data folder, or set TMPDIR.");
+        await server.Error.WaitForAsync(
+            "missing" + Path.DirectorySeparatorChar + $": specify a data folder, or set {_variable}.");
         Assert.Equal(1, await server.EndAsync());
     }
 
-    // A folder that does not exist stops the superuser, too.
+    // A file in place of the folder stops the superuser, too, and Windows cannot create the folder.
     private ChildServer Start(params string[] args)
     {
         string missing = Path.Combine(_folder.Path, "missing");
-        Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["TMPDIR"] = missing, ["TMP"] = missing };
+        File.WriteAllText(missing, "");
+        Dictionary<string, string> environment = new(StringComparer.Ordinal) { [_variable] = missing };
         return ChildServer.Start("raftsim.dll", _folder.Path, environment, args);
     }
 }

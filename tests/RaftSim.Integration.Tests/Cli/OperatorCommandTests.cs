@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Autopilot;
@@ -98,10 +96,7 @@ public sealed class OperatorCommandTests : IDisposable
     [Fact]
     public async Task An_address_without_a_server_is_reported_in_one_line()
     {
-        using TcpListener reserved = new(IPAddress.Loopback, 0);
-        reserved.Start();
-        string address = $"http://{reserved.LocalEndpoint}";
-        reserved.Stop();
+        string address = $"http://127.0.0.1:{ChildServer.FreePorts(1)[0]}";
         Assert.StartsWith(
             $"error: {address} cannot be reached: ",
             await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address]),

@@ -75,13 +75,15 @@ public sealed class PlainTextTests : IDisposable
     [Fact]
     public async Task A_display_shows_text()
     {
+        // Windows allows no control character below the space in the name of a folder.
+        (string folder, string shown) = OperatingSystem.IsWindows() ? ("a\u009b\u202ec", @"a\u009b\u202ec") : (Active, Plain);
         await using FakeScreen screen = new();
         await using InProcess cluster = InProcess.StartWith(
-            _folder.Path, screen.Connect, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", Active);
+            _folder.Path, screen.Connect, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", folder);
 
         string text = await screen.WaitForAsync(static text => text.Contains("stop all", StringComparison.Ordinal));
 
-        Assert.Contains(Plain, text.Replace("\n", "", StringComparison.Ordinal), StringComparison.Ordinal);
+        Assert.Contains(shown, text.Replace("\n", "", StringComparison.Ordinal), StringComparison.Ordinal);
     }
 
     private static async Task<WebApplication> ServeAsync(int status, string body)

@@ -101,7 +101,9 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
         lock (_gate)
         {
             string file = Path.Combine(folder, "restarts");
-            foreach (string name in File.Exists(file) ? File.ReadAllLines(file)[_restarts..] : [])
+
+            // On Windows, echo also writes the space after the name.
+            foreach (string name in (File.Exists(file) ? File.ReadAllLines(file)[_restarts..] : []).Select(line => line.Trim()))
             {
                 RestartingServer restarted = Servers.Single(server => server.Name == name);
                 (_restarts, restarted.Starts) = (_restarts + 1, restarted.Starts + 1);

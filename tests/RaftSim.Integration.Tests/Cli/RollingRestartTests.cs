@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -167,17 +169,33 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s3 to:s2 to:s2 to:s2", Steps);
     }
 
-    // Goal: a command that is missing, fails or hangs, and a wrong timeout, are reported by their cause.
-    [Theory]
-    [InlineData("./none", "", "COMMAND \"./none\": must be a program, or a line for the shell")]
-    [InlineData("./text", "", "COMMAND \"./text\": must be executable")]
-    [InlineData("exit 7 # $1", "", "stopped at s2: exit 7 # s2 failed with exit code 7")]
-    [InlineData("while [ -f text ]; do sleep 1; done # $1", "-timeout 1s", "did not end within 1s, and still runs as process")]
-    [InlineData(RestartingCluster.Command, "-timeout 0s", "--timeout \"0s\": must be a positive duration")]
-    public async Task A_wrong_command_is_reported(string command, string arguments, string reason)
+    // Goal: a program that cannot be run is refused before anything is restarted. On Windows only the shell can find that out.
+    [TheoryOn(Systems.Unix)]
+    [InlineData("./none", "COMMAND \"./none\": must be a program, or a line for the shell")]
+    [InlineData("./text", "COMMAND \"./text\": must be executable")]
+    public async Task A_wrong_program_is_refused(string command, string reason)
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "text"), "");
-        Assert.Contains(reason, await RunAsync(1, arguments, command), StringComparison.Ordinal);
+        Assert.Contains(reason, await RunAsync(1, "", command), StringComparison.Ordinal);
+    }
+
+    // Goal: a command that fails, and a wrong timeout, are reported by their cause.
+    [Theory]
+    [InlineData("", "stopped at s2: echo s2 && exit 7 failed with exit code 7")]
+    [InlineData("-timeout 0s", "--timeout \"0s\": must be a positive duration")]
+    public async Task A_wrong_command_is_reported(string arguments, string reason) =>
+        Assert.Contains(reason, await RunAsync(1, arguments, "echo $1 && exit 7"), StringComparison.Ordinal);
+
+    // Goal: a command that hangs is reported, and left running.
+    [Fact]
+    public async Task A_command_that_hangs_is_reported()
+    {
+        string line = await RunAsync(1, "-timeout 1s", $"{ShellLines.Forever} && echo $1");
+
+        Assert.Contains("did not end within 1s, and still runs as process ", line, StringComparison.Ordinal);
+        using Process command = Process.GetProcessById(int.Parse(line.Split("as process ")[1].Split('.')[0], provider: null));
+        command.Kill(entireProcessTree: true);
+        await command.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
     }
 
     // Goal: a real server reports a start time that stays the same while it runs, and differs from that of the next start.

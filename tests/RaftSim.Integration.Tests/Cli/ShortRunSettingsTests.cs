@@ -1,4 +1,5 @@
 using RaftSim.Cli;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -22,14 +23,9 @@ public sealed class ShortRunSettingsTests
     }
 
     // Goal: the real program has the settings when it opens the question, and answers it once.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public async Task What_if_runs_with_the_settings()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         using TemporaryFolder folder = new();
         await using ChildServer pipe = ChildServer.Run(folder.Path, "mkfifo", "question");
         Assert.Equal(0, await pipe.EndAsync());

@@ -268,6 +268,9 @@ public sealed class SimulateCommandTests : IDisposable
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, path), "for 1s\n");
         (string text, _) = await InProcess.EndAsync(0, _folder.Path, null, "simulate", "--scenario", path);
+
+        // The shell of Windows knows neither single quotes nor variables with a dollar sign.
+        quoted = OperatingSystem.IsWindows() ? $"\"{path}\"" : quoted;
         Assert.Contains($" simulate --scenario {quoted}\n", text, StringComparison.Ordinal);
     }
 
@@ -307,8 +310,9 @@ public sealed class SimulateCommandTests : IDisposable
         (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, command);
 
         string file = Path.Combine("left", "seed-7.scenario");
+        string quoted = OperatingSystem.IsWindows() ? $"\"{file}\"" : file;
         Assert.Contains(
-            $"\nreplay: dotnet run --project src/RaftSim.Cli -- simulate --scenario {file}\n", text, StringComparison.Ordinal);
+            $"\nreplay: dotnet run --project src/RaftSim.Cli -- simulate --scenario {quoted}\n", text, StringComparison.Ordinal);
         (string again, _) = await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", file);
         Assert.Equal(text.TrimEnd('\n').Split('\n')[^1], again.TrimEnd('\n').Split('\n')[^1]);
         string test = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "left", "Seed7Tests.cs"));

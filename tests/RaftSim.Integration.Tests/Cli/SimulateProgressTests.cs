@@ -49,7 +49,7 @@ public sealed class SimulateProgressTests : IDisposable
     {
         for (int i = 0; i < 50; i++)
         {
-            using Process process = Process.Start("true");
+            using Process process = OperatingSystem.IsWindows() ? Process.Start("cmd", "/c exit") : Process.Start("true");
             while (!process.HasExited)
             {
                 Assert.InRange(FreshProcess.Computed(process), 0, TimeSpan.TicksPerMinute);

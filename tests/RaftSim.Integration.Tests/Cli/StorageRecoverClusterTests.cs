@@ -103,7 +103,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
                 options.RequestTimeout = Duration.Seconds(2);
 
                 // A busy machine must not make servers look dead: if servers were pruned, the majority would not be lost.
-                options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+                Quick.KeepDeadServers(options);
             },
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);

@@ -54,12 +54,13 @@ public sealed class VarCommandTests : IDisposable
         await RunAsync(0, "put", "job", "k=kept");
         await using InProcess watch = InProcess.Start(_folder.Path, Line("watch", "-item=k", "a"));
         await using InProcess first = InProcess.Start(
-            _folder.Path, Line("lock", "-verbose", "-ttl=1h", "job", "until test -e end; do sleep 0.05; done; touch ended"));
+            _folder.Path, Line("lock", "-verbose", "-ttl=1h", "job", ShellLines.ThenCreate(ShellLines.WaitFor("end"), "ended")));
         await watch.Out.WaitForAsync("before");
         await first.Error.WaitForAsync("Holding the lock");
-        await using InProcess second = InProcess.Start(_folder.Path, Line("lock", "-verbose", "job", "test", "-e", "ended"));
+        await using InProcess second = InProcess.Start(
+            _folder.Path, Line("lock", "-verbose", "job", ShellLines.Require("ended")));
         await second.Error.WaitForAsync("is locked; waiting");
-        await RunAsync(0, "lock", "-early-return", "job", "false");
+        await RunAsync(0, "lock", "-early-return", "job", "exit 1");
 
         await ActAsync("lead");
         await ActAsync("kill");

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -36,7 +37,8 @@ public sealed class VarLockTests : IDisposable
             return "200 {}";
         });
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, terminal => terminal with { Time = time }, "var", "lock", server.Option, "-ttl=100m", "a", "sleep 600");
+            _folder.Path, terminal => terminal with { Time = time },
+            "var", "lock", server.Option, "-ttl=100m", "a", ShellLines.Forever);
 
         await unanswered.Task.WaitAsync(Quick.SafetyNet);
         time.Advance(TimeSpan.FromMinutes(50));
@@ -48,7 +50,7 @@ public sealed class VarLockTests : IDisposable
     }
 
     // Goal: when the lock is lost, no process of the command survives, whatever it has done to stay.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public async Task A_lost_lock_ends_all_processes_of_the_command()
     {
         TaskCompletionSource lost = new();
@@ -65,7 +67,7 @@ public sealed class VarLockTests : IDisposable
     }
 
     // Goal: the command gets a signal, the lock is released only after its last process has ended, and its exit code counts.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public async Task A_signal_goes_to_the_command()
     {
         string done = Path.Combine(_folder.Path, "done");

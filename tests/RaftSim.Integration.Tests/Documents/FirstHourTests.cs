@@ -11,7 +11,6 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Page = "docs/LIBRARY.md";
     private const string Run = "dotnet run --no-build ";
-    private const int Attempts = 5;
 
     // The ports on the page: three for Raft, and three for the web.
     private static readonly string[] _shown = ["4651", "4652", "4653", "5001", "5002", "5003"];
@@ -19,7 +18,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _client = new();
     private readonly ChildServer?[] _servers = new ChildServer?[3];
-    private string[] _ports = [];
+    private readonly string[] _ports = [.. ChildServer.FreePorts(6).Select(static port => $"{port}")];
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -40,19 +39,18 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         await StartAllAsync();
 
         await PutAsync(0, "blue");
-        Assert.Equal("blue", await _client.GetStringAsync(Url(1, "values/sky")).WaitAsync(Quick.SafetyNet));
-        string leader = await _client.GetStringAsync(Url(0, "v1/status/leader")).WaitAsync(Quick.SafetyNet);
+        Assert.Equal("blue", await GetAsync(1, "values/sky"));
+        string leader = await GetAsync(0, "v1/status/leader");
         int first = Array.FindIndex(_ports, port => leader.EndsWith($":{port}\"", StringComparison.Ordinal));
         await _servers[first]!.KillAsync();
         await PutAsync((first + 1) % 3, "red");
         await _servers[first]!.DisposeAsync();
         Start(first);
         await _servers[first]!.Out.WaitForAsync("Now listening");
-        await UntilOkAsync(() => _client.GetAsync(Url(first, "ready")));
+        await GetAsync(first, "ready");
 
-        Assert.Equal("red", await _client.GetStringAsync(Url(first, "values/sky")).WaitAsync(Quick.SafetyNet));
-        using HttpResponseMessage none = await _client.GetAsync(Url(first, "values/sea")).WaitAsync(Quick.SafetyNet);
-        Assert.Equal(HttpStatusCode.NotFound, none.StatusCode);
+        Assert.Equal("red", await GetAsync(first, "values/sky"));
+        await GetAsync(first, "values/sea", HttpStatusCode.NotFound);
     }
 
     // Goal: the other examples of the page, and the test on the page about state machines, do what they show.
@@ -68,41 +66,21 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         PageCode code = new(page);
         for (int block = 1; block < code.Count; block++)
         {
-            await code.RunAsync(block).WaitAsync(Quick.SafetyNet);
+            // A simulation ends without help, but how soon depends on the machine.
+            await code.RunAsync(block);
         }
     }
 
-    // Other programs may take the free ports before the processes start. If so, everything starts again with other ports.
     private async Task StartAllAsync()
     {
-        for (int attempt = 1; ; attempt++)
+        string settings = WithPorts(Assert.Single(PageCode.Texts(Page, "json")));
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "appsettings.json"), settings);
+        for (int i = 0; i < _servers.Length; i++)
         {
-            _ports = [.. ChildServer.FreePorts(6).Select(static port => $"{port}")];
-            string settings = WithPorts(Assert.Single(PageCode.Texts(Page, "json")));
-            await File.WriteAllTextAsync(Path.Combine(_folder.Path, "appsettings.json"), settings);
-            try
-            {
-                for (int i = 0; i < _servers.Length; i++)
-                {
-                    Start(i);
-                }
-
-                foreach (ChildServer? server in _servers)
-                {
-                    await server!.Out.WaitForAsync("Now listening");
-                }
-
-                return;
-            }
-            catch (InvalidOperationException) when (attempt < Attempts && _servers.Any(HasNoPort))
-            {
-                await StopAllAsync();
-                Directory.Delete(Path.Combine(_folder.Path, "data"), recursive: true);
-            }
+            Start(i);
         }
 
-        static bool HasNoPort(ChildServer? server) =>
-            (server!.Error.Text + server.Out.Text).Contains("in use", StringComparison.Ordinal);
+        await Task.WhenAll(_servers.Select(static server => server!.Out.WaitForAsync("Now listening")));
     }
 
     private void Start(int i)
@@ -132,21 +110,27 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    private Task PutAsync(int through, string value) => UntilOkAsync(async () =>
+    private Task<string> PutAsync(int through, string value) => AskAsync(HttpStatusCode.OK, async () =>
     {
         using StringContent content = new(value);
         return await _client.PutAsync(Url(through, "values/sky"), content);
     });
 
-    // A server answers when it has found a leader or has given up, so this does not have to wait between requests.
-    private static async Task UntilOkAsync(Func<Task<HttpResponseMessage>> ask)
+    private Task<string> GetAsync(int through, string path, HttpStatusCode status = HttpStatusCode.OK) =>
+        AskAsync(status, () => _client.GetAsync(Url(through, path)));
+
+    // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
+    private static async Task<string> AskAsync(HttpStatusCode status, Func<Task<HttpResponseMessage>> ask)
     {
         using CancellationTokenSource net = new(Quick.SafetyNet);
-        HttpStatusCode status = default;
-        while (status != HttpStatusCode.OK)
+        while (true)
         {
             using HttpResponseMessage response = await ask().WaitAsync(net.Token);
-            status = response.StatusCode;
+            if (response.StatusCode < HttpStatusCode.InternalServerError)
+            {
+                Assert.Equal(status, response.StatusCode);
+                return await response.Content.ReadAsStringAsync(net.Token);
+            }
         }
     }
 

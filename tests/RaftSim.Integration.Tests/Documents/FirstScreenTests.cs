@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
@@ -14,7 +13,7 @@ public sealed partial class FirstScreenTests : IDisposable
 {
     private const string Run = "dotnet run --project src/RaftSim.Cli -- ";
 
-    private static readonly string _screen = Golden.Read("../../README.md").Split("\n## ")[1];
+    private static readonly string _screen = string.Concat(Golden.Read("../../README.md").Split("\n## ")[1..3]);
 
     private static readonly string[] _commands = [.. Command().Matches(_screen).Select(static found => found.Value)];
 
@@ -22,8 +21,8 @@ public sealed partial class FirstScreenTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the first command starts a cluster, and the second runs the tests. A value outlives the leader, and the
-    // other commands work without that server.
+    // Goal: the first command starts a cluster, whose configuration curl changes, and whose health follows a killed server. The
+    // second command runs the tests. The other commands work without that server.
     [Fact]
     public async Task The_commands_work_in_their_order()
     {
@@ -35,18 +34,26 @@ public sealed partial class FirstScreenTests : IDisposable
         string text = await screen.WaitForAsync(static text => Healthy().Count(text) == 3);
         string[] addresses = [.. Healthy().Matches(text).Select(static found => found.Groups["address"].Value)];
 
-        string[] asking = [.. _commands.Where(static command => !command.StartsWith("dotnet ", StringComparison.Ordinal))];
-        Assert.StartsWith("raftsim var put ", asking[0], StringComparison.Ordinal);
-        Assert.StartsWith("raftsim var get ", asking[1], StringComparison.Ordinal);
-        await RunAsync(asking[0], addresses);
+        string[] curls = [.. _commands.Where(static line => line.StartsWith("curl ", StringComparison.Ordinal))
+            .Select(line => WithAddresses(line, addresses))];
 
-        screen.Press("l");
-        await screen.WaitForAsync(static text => text.Contains("s1  leader", StringComparison.Ordinal));
+        Assert.Contains("\"MaxTrailingLogs\":250", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
+        Assert.Equal("true", await SampleShell.RunAsync(curls[1], addresses));
+        Assert.Equal("false", await SampleShell.RunAsync(curls[1], addresses));
+        Assert.Contains("\"MaxTrailingLogs\":500", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """{"FailureTolerance":1,"Healthy":true""",
+            await SampleShell.RunAsync(curls[2], addresses),
+            StringComparison.Ordinal);
         screen.Press("k");
         await screen.WaitForAsync(
-            static text => text.Contains("s1  stopped", StringComparison.Ordinal) && Leader().IsMatch(text));
+            static text => text.Contains("s1  stopped", StringComparison.Ordinal) && Tolerance().IsMatch(text));
+        Assert.StartsWith(
+            """{"FailureTolerance":0,""", await SampleShell.RunAsync(curls[2], addresses), StringComparison.Ordinal);
 
-        foreach (string command in asking[1..])
+        using HttpClient client = new();
+        Assert.Contains("<html", await client.GetStringAsync(WithAddresses(Page().Match(_screen).Value, addresses)));
+        foreach (string command in _commands.Where(static line => line.StartsWith("raftsim ", StringComparison.Ordinal)))
         {
             await RunAsync(command, addresses);
         }
@@ -57,29 +64,23 @@ public sealed partial class FirstScreenTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    private static string WithAddresses(string text, string[] addresses) =>
+        Address().Replace(text, found => addresses[found.Groups["tens"].Value[0] - '4']);
+
     private async Task RunAsync(string command, string[] addresses)
     {
-        string[] words = Address()
-            .Replace(command, found => addresses[found.Groups["tens"].Value[0] - '4']).Split(' ');
-        if (words[0] is "raftsim")
-        {
-            Dictionary<string, string> usual = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = $"http://{addresses[0]}" };
-            string[] shorter = words[1] switch { "what-if" => ["--seeds", "1..2"], "simulate" => ["--duration", "3s"], _ => [] };
-            await InProcess.EndAsync(
-                0, _folder.Path, terminal => terminal with { Environment = usual }, [.. words[1..], .. shorter]);
-            return;
-        }
-
-        // Health has the status 429 until autopilot has removed the dead server.
-        using HttpClient client = new();
-        using HttpResponseMessage reply = await client.GetAsync(words[^1]).WaitAsync(Quick.SafetyNet);
-        Assert.True(reply.StatusCode is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, $"{command}: {reply.StatusCode}");
+        string[] words = WithAddresses(command, addresses).Split(' ');
+        Dictionary<string, string> usual = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = $"http://{addresses[0]}" };
+        string[] shorter = words[1] switch { "what-if" => ["--seeds", "1..2"], "simulate" => ["--duration", "3s"], _ => [] };
+        await InProcess.EndAsync(0, _folder.Path, terminal => terminal with { Environment = usual }, [.. words[1..], .. shorter]);
     }
 
-    // Matches a line of a block, a command in a table, and an address to open.
-    [GeneratedRegex(
-        @"^dotnet .*|(?<=`)(raftsim|curl) [^`]+|(?<= at )http://\S+", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    // Matches a line of a block, and a command in a table.
+    [GeneratedRegex(@"^(dotnet|curl) .*|(?<=`)raftsim [^`]+", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Command();
+
+    [GeneratedRegex(@"(?<= at )http://\S+")]
+    private static partial Regex Page();
 
     [GeneratedRegex(@"127\.0\.0\.1:46(?<tens>[456])6")]
     private static partial Regex Address();
@@ -87,6 +88,7 @@ public sealed partial class FirstScreenTests : IDisposable
     [GeneratedRegex(@"s\d  \w+ +(?<address>127\.0\.0\.1:\d+) +healthy")]
     private static partial Regex Healthy();
 
-    [GeneratedRegex(@"s[23]  leader +\S+ +healthy")]
-    private static partial Regex Leader();
+    // Matches the verdict of a leader after the death of s1.
+    [GeneratedRegex(@"was killed[\s\S]*failure\s+tolerance\s+0[\s\S]*s[23]  leader +\S+ +healthy")]
+    private static partial Regex Tolerance();
 }

@@ -147,7 +147,7 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         options.RpcHoldTimeout = Duration.Milliseconds(500);
         options.SnapshotEntries = 20;
         options.TrailingEntries = 4;
-        options.InitialAutopilot = options.InitialAutopilot! with { CleanupDeadServers = false };
+        Quick.KeepDeadServers(options);
         _network.Attach(options);
         options.Engine = new DotNextEngine { LogOpened = log => TakeLog(options.Name, log) };
     }

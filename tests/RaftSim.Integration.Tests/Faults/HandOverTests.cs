@@ -1,5 +1,6 @@
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
+using RaftSim.Conformance;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -56,22 +57,19 @@ public sealed class HandOverTests : IDisposable
     }
 
     // Goal: the pages of committed entries are files, and do not count as memory of the process.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public async Task Committed_entries_leave_the_memory()
     {
         await using GatedLog log = await CommitAsync(new(static () => { }));
-        if (OperatingSystem.IsLinux())
-        {
-            string[] lines = await File.ReadAllLinesAsync("/proc/self/smaps");
-            string[] resident =
-            [
-                .. lines.Index().Where(line => line.Item.Contains(_folder.Path + "/log/data/", StringComparison.Ordinal))
-                    .Select(line => lines.Skip(line.Index)
-                        .First(static next => next.StartsWith("Rss:", StringComparison.Ordinal))),
-            ];
-            Assert.NotEmpty(resident);
-            Assert.All(resident, static line => Assert.EndsWith(" 0 kB", line, StringComparison.Ordinal));
-        }
+        string[] lines = await File.ReadAllLinesAsync("/proc/self/smaps");
+        string[] resident =
+        [
+            .. lines.Index().Where(line => line.Item.Contains(_folder.Path + "/log/data/", StringComparison.Ordinal))
+                .Select(line => lines.Skip(line.Index)
+                    .First(static next => next.StartsWith("Rss:", StringComparison.Ordinal))),
+        ];
+        Assert.NotEmpty(resident);
+        Assert.All(resident, static line => Assert.EndsWith(" 0 kB", line, StringComparison.Ordinal));
     }
 
     private static byte[] ContentOf(int index) => BlobMachine.Noise(EntryBytes + index);

@@ -137,6 +137,32 @@ public sealed class LogFolderTests : IDisposable
             OperatingSystem.IsWindows() || File.GetUnixFileMode(file) == (UnixFileMode.UserRead | UnixFileMode.UserWrite)));
     }
 
+    // Goal: where a flush ends in the cache of the drive, that is emptied after each change, and only then.
+    [Fact]
+    public async Task The_cache_of_the_drive_is_emptied_after_every_change()
+    {
+        int syncs = 0;
+        LogFolder folder = new(At("log")) { HasDriveCache = true, SyncFolder = synced => syncs += synced == At("log") ? 1 : 0 };
+        await using GatedLog log = new(folder, new CommittedEntries(_members, static () => { }));
+        IPersistentState state = log;
+
+        Assert.Equal(1, await SyncsOfAsync(() => state.UpdateTermAsync(1, resetLastVote: true, default).AsTask()));
+        Assert.Equal(1, await SyncsOfAsync(() => state.UpdateVotedForAsync(default, default).AsTask()));
+        Assert.Equal(1, await SyncsOfAsync(() => SendAsync(log, 1, [Entry(1, 1)])));
+        Assert.Equal(0, await SyncsOfAsync(() => SendAsync(log, 2, [])));
+        Assert.Equal(1, await SyncsOfAsync(() => SendAsync(log, 1, [Entry(2, 1)])));
+        Assert.Equal(1, await SyncsOfAsync(() => log.LeadAloneAsync(default, default)));
+        await state.AppendAsync(Entry(2, 2), CancellationToken.None);
+        Assert.Equal(1, await SyncsOfAsync(() => state.CommitAsync(2, default).AsTask()));
+
+        async Task<int> SyncsOfAsync(Func<Task> change)
+        {
+            syncs = 0;
+            await change();
+            return syncs;
+        }
+    }
+
     // Goal: the empty file of members that a crash could leave in an earlier release counts as no file.
     [Fact]
     public void An_empty_file_of_members_can_be_written_again()

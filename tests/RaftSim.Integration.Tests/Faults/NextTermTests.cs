@@ -17,8 +17,7 @@ public sealed class NextTermTests
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        (LocalServer first, _) = await Quick.SettledAsync(cluster);
         Assert.IsType<CommandReply>(await first.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet));
 
         first.CutOff();
@@ -30,7 +29,7 @@ public sealed class NextTermTests
         });
         first.Reconnect();
         await Task.WhenAll(reads).WaitAsync(Quick.SafetyNet);
-        await LeadAsync(cluster, first);
+        await Quick.LeadAsync(cluster, first);
 
         Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).WaitAsync(Quick.SafetyNet)));
     }
@@ -49,8 +48,7 @@ public sealed class NextTermTests
                 options.RpcHoldTimeout = options.RequestTimeout = Duration.Seconds(30);
             },
             engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        (LocalServer first, LocalServer[] others) = await Quick.SettledAsync(cluster);
 
         // The new leader hears late that its first entry is stored.
         for (int link = 0; link < 9; link++)
@@ -59,8 +57,7 @@ public sealed class NextTermTests
         }
 
         await first.KillAsync().WaitAsync(Quick.SafetyNet);
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != first)];
-        await Quick.UntilAsync(cluster, () => Task.FromResult(others.FirstOrDefault(server => server.Status.Leader.IsNone)));
+        await Quick.UntilAsync(cluster, () => others.Any(server => server.Status.Leader != first.Status.Id));
 
         ServerReply[] replies =
             await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(Quick.SafetyNet);
@@ -90,28 +87,22 @@ public sealed class NextTermTests
                 options.Transport = received => transports[options.Name[1] - '1'] = connect(received);
             },
             engine: Engines.DotNext);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
-        await LeadAsync(cluster, cluster.Servers.First(server => server != first));
-        (int sender, Envelope late) = await standBy.Task.WaitAsync(Quick.SafetyNet);
-        LocalServer last = cluster.Servers.Single(server => server.Address == late.ToAddress);
-        await LeadAsync(cluster, last);
-        Term term = last.Status.Term;
-
-        transports[sender]!.TrySend(late);
-
-        for (int sum = 1; sum <= 10; sum++)
-        {
-            Assert.Equal(sum, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
-        }
-
-        Assert.Equal((last, term), (cluster.Leader, last.Status.Term));
-    }
-
-    private static async Task LeadAsync(LocalCluster cluster, LocalServer server)
-    {
+        (LocalServer first, LocalServer[] others) = await Quick.SettledAsync(cluster);
         await Quick.UntilAsync(cluster, async () =>
-            await server.RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null)) as TransferLeadershipReply);
-        await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader == server ? server : null));
+            await others[0].RequestAsync(new TransferLeadershipRequest(null, null)) is not null && standBy.Task.IsCompleted
+                ? standBy
+                : null);
+        (int sender, Envelope late) = await standBy.Task;
+        LocalServer last = cluster.Servers.Single(server => server.Address == late.ToAddress);
+
+        // A leader that obeyed the copy would never keep its term through this.
+        await Quick.UntilAsync(cluster, async () =>
+        {
+            await Quick.LeadAsync(cluster, last);
+            Term term = last.Status.Term;
+            transports[sender]!.TrySend(late);
+            await SumMachine.AddAsync(first, times: 10);
+            return (cluster.Leader, last.Status.Term) == (last, term) ? last : null;
+        });
     }
 }

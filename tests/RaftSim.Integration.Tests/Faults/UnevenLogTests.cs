@@ -1,4 +1,5 @@
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -37,19 +38,32 @@ public sealed class UnevenLogTests
         using TemporaryFolder folder = new();
         await using LocalCluster cluster = await StartAsync(engine, folder.Path);
         (LocalServer first, LocalServer second, LocalServer third) = await CastAsync(cluster);
-        _network.Isolate(NumberOf(first));
-        LogIndex before = first.Status.LastIndex;
-        Task[] lost = [.. Enumerable.Range(0, 15).Select(_ => first.RequestAsync(SumMachine.Add(0)))];
-        await UntilAsync(cluster, () => first.Status.LastIndex.Value >= before.Value + 15);
+        List<Task> lost = [];
+        while (!await TryLengthenAsync())
+        {
+            _network.Heal();
+            (first, second, third) = await CastAsync(cluster);
+        }
+
         await WriteAsync(cluster, second);
         await third.KillAsync().WaitAsync(Quick.SafetyNet);
-        await UntilAsync(cluster, () => first.Status.Leader.IsNone && second.Status.Leader.IsNone);
+        await Quick.UntilAsync(cluster, () => first.Status.Leader.IsNone && second.Status.Leader.IsNone);
         Assert.True(first.Status.LastIndex > second.Status.LastIndex);
 
         _network.Heal();
 
         Assert.InRange(await WriteAsync(cluster, first), 2, long.MaxValue);
         await Task.WhenAll(lost).WaitAsync(Quick.SafetyNet);
+
+        // Gives the leader entries that no other server has. Returns false if it has lost its term before that.
+        async Task<bool> TryLengthenAsync()
+        {
+            _network.Isolate(NumberOf(first));
+            LogIndex end = first.Status.LastIndex + 15;
+            lost.AddRange(Enumerable.Range(0, 15).Select(_ => first.RequestAsync(SumMachine.Add(0))));
+            await Quick.UntilAsync(cluster, () => first.Status.LastIndex >= end || first.Status.Role != RaftRole.Leader);
+            return first.Status.LastIndex >= end;
+        }
     }
 
     // Goal: a transfer waits until its target has the whole log. Without that, the target could get no vote.
@@ -58,21 +72,24 @@ public sealed class UnevenLogTests
     public async Task Leadership_moves_to_a_server_that_is_behind(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine, null);
-        (LocalServer first, LocalServer target, _) = await CastAsync(cluster);
-        _network[NumberOf(first), NumberOf(target)].Slow(TimeSpan.FromMilliseconds(100));
-        await WriteAsync(cluster, first);
-        await WriteAsync(cluster, first);
+        LocalServer target = null!;
 
-        ServerReply reply = await first.RequestAsync(new TransferLeadershipRequest(target.Status.Id.Value, null))
-            .WaitAsync(Quick.SafetyNet);
+        // Another election can end a transfer, but one that did not wait would always fail.
+        TransferLeadershipReply moved = await Quick.UntilAsync(cluster, async () =>
+        {
+            _network.Heal();
+            (LocalServer first, target, _) = await CastAsync(cluster);
+            _network[NumberOf(first), NumberOf(target)].Slow(TimeSpan.FromMilliseconds(100));
+            await WriteAsync(cluster, first);
+            await WriteAsync(cluster, first);
+            return await first.RequestAsync(new TransferLeadershipRequest(target.Status.Id.Value, null))
+                is TransferLeadershipReply reply && reply.From == first.Status.Id ? reply : null;
+        });
 
-        Assert.Equal(target.Status.Id, Assert.IsType<TransferLeadershipReply>(reply).To);
+        Assert.Equal(target.Status.Id, moved.To);
     }
 
     private static int NumberOf(LocalServer server) => server.Name[1] - '1';
-
-    private static Task<LocalCluster> UntilAsync(LocalCluster cluster, Func<bool> holds) =>
-        Quick.UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
 
     // Adds 1 until that is acknowledged, and returns the sum.
     private static async Task<long> WriteAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(
@@ -80,9 +97,7 @@ public sealed class UnevenLogTests
 
     private static async Task<(LocalServer Leader, LocalServer Second, LocalServer Third)> CastAsync(LocalCluster cluster)
     {
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
         return (leader, others[0], others[1]);
     }
 
@@ -93,7 +108,7 @@ public sealed class UnevenLogTests
         {
             _network.Attach(options);
             (options.SnapshotEntries, options.TrailingEntries) = (20, 4);
-            options.InitialAutopilot = options.InitialAutopilot! with { CleanupDeadServers = false };
+            Quick.KeepDeadServers(options);
         },
         engine: engine);
 }

@@ -18,7 +18,8 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task Every_command_is_applied_once_while_leaders_die()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
+        await using LocalCluster cluster = await Quick.StartAsync(
+            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: Quick.KeepDeadServers);
         await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         GrpcPort[] ports = await Task.WhenAll(cluster.Servers.Select(server => GrpcPort.StartAsync(server)));
         await using ClientSession session =

@@ -14,9 +14,10 @@ public sealed class ClientSessionTests
     public async Task Every_command_is_applied_once_while_leaders_die(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            hub: new LoopbackHub { EncodesMessages = true }, stateMachine: _ => new SumMachine(), engine: engine);
+            3, null, new LoopbackHub { EncodesMessages = true }, _ => new SumMachine(), Quick.KeepDeadServers, engine);
         await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
+        await using ClientSession session =
+            await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).WaitAsync(Quick.SafetyNet);
         List<Task<ServerReply>> replies = [];
         for (int round = 0; round < 3; round++)
         {

@@ -72,7 +72,7 @@ public sealed class ClusterTimeTests
             Servers = servers,
             DataFolder = folder,
             StateMachine = _ => new AlarmMachine(rang),
-            Configure = options => options.Engine = Engines.Of(engine),
+            Configure = Quick.Defaults(engine),
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
         await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);

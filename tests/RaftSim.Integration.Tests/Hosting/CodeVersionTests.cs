@@ -20,7 +20,7 @@ public sealed class CodeVersionTests
             Servers = 3,
             DataFolder = folder.Path,
             StateMachine = name => new VersionedMachine(name.EndsWith('3') ? lastVersion : 2),
-            Configure = options => options.Engine = Engines.Of(engine),
+            Configure = Quick.Defaults(engine),
         });
         TaskCompletionSource<string> fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable watching = cluster.Subscribe((_, raised) =>

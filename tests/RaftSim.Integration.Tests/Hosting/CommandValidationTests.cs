@@ -19,7 +19,7 @@ public sealed class CommandValidationTests
         {
             Servers = 3,
             StateMachine = _ => new Numbers(),
-            Configure = options => options.Engine = Engines.Of(engine),
+            Configure = Quick.Defaults(engine),
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
         await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);

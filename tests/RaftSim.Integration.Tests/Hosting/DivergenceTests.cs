@@ -22,7 +22,7 @@ public sealed class DivergenceTests
             StateMachine = name => machines[name] = new DriftingMachine(hasChecksum: true),
             Configure = options =>
             {
-                options.Engine = Engines.Of(engine);
+                Quick.Defaults(engine)(options);
                 options.AutopilotStateInterval = Duration.Milliseconds(100);
             },
         });
@@ -43,7 +43,7 @@ public sealed class DivergenceTests
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(right, meta, state, default));
         await UntilDifferingAsync(0);
-        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(wrong)).Status);
+        await Quick.UntilAsync(cluster, async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
 
         Task<string[]> UntilDifferingAsync(int count) => Quick.UntilAsync(cluster, async () =>
             await right.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply

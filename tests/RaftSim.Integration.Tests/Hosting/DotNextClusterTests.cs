@@ -19,10 +19,8 @@ public sealed class DotNextClusterTests : IDisposable
     public async Task An_emptied_server_does_not_vote_as_its_old_self(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            folder: _folder.Path, hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
+            3, _folder.Path, new LoopbackHub(), _ => new SumMachine(), Quick.KeepDeadServers, engine);
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
         await others[0].KillAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
 
@@ -67,20 +65,13 @@ public sealed class DotNextClusterTests : IDisposable
     public async Task A_transfer_that_is_cut_short_leaves_every_server_able_to_lead(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != first)];
+        (LocalServer first, LocalServer[] others) = await Quick.SettledAsync(cluster);
         Task<ServerReply> moving = first.RequestAsync(new TransferLeadershipRequest(others[0].Status.Id.Value, null));
         await first.KillAsync().WaitAsync(Quick.SafetyNet);
         await moving.WaitAsync(Quick.SafetyNet);
-        LocalServer second = await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
-
-        foreach (LocalServer next in new[] { others.Single(server => server != second), second })
-        {
-            await Quick.UntilAsync(cluster, async () =>
-                await next.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)) as TransferLeadershipReply);
-            Assert.Same(next, await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader)));
-        }
+        LocalServer second = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.LeadAsync(cluster, others.Single(server => server != second));
+        await Quick.LeadAsync(cluster, second);
     }
 
     // Goal: a cluster with slow links survives the loss of its first leader as soon as that has answered a request.
@@ -157,10 +148,11 @@ public sealed class DotNextClusterTests : IDisposable
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         for (int i = 0; i < Writes; i++)
         {
-            Assert.IsType<CommandReply>(
-                await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])).WaitAsync(Quick.SafetyNet));
+            await Quick.UntilAsync(
+                cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])) as CommandReply);
         }
 
+        await cluster.DisposeAsync();
         Assert.All(cluster.Servers, server =>
         {
             long bytes = new DirectoryInfo(Path.Combine(_folder.Path, server.Name))

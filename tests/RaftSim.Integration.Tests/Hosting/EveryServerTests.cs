@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -17,7 +16,8 @@ public sealed class EveryServerTests
     public async Task Every_server_reports_the_truth_about_the_others(string engine)
     {
         using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(4, folder.Path, configure: KeepDeadServers, engine: engine);
+        await using LocalCluster cluster = await Quick.StartAsync(
+            4, folder.Path, configure: Quick.KeepDeadServers, engine: engine);
         await RequireTruthAsync(cluster);
 
         LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
@@ -29,19 +29,16 @@ public sealed class EveryServerTests
         await RequireTruthAsync(cluster);
     }
 
-    private static void KeepDeadServers(RaftServerOptions options) =>
-        options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
-
     // Waits until all reports have been true without interruption for the time of calm.
     private static async Task RequireTruthAsync(LocalCluster cluster)
     {
         List<(LocalServer Server, ApiServer Api)> asked = [];
         foreach (LocalServer server in cluster.Servers.Where(server => server.IsRunning))
         {
-            asked.Add((server, await ApiServer.StartAsync(server, _ => { }, TimeProvider.System)));
+            asked.Add((server, await ApiServer.StartAsync(server, _ => { }, RunningTime.Clock)));
         }
 
-        Stopwatch trueFor = Stopwatch.StartNew();
+        long trueSince = RunningTime.Clock.GetTimestamp();
         string wrong = "";
         try
         {
@@ -52,11 +49,11 @@ public sealed class EveryServerTests
                     if (await FindMistakeAsync(cluster, api) is { } mistake)
                     {
                         wrong = $"{server.Name}: {mistake}";
-                        trueFor.Restart();
+                        trueSince = RunningTime.Clock.GetTimestamp();
                     }
                 }
 
-                return trueFor.Elapsed > _calm ? wrong : null;
+                return RunningTime.Clock.GetElapsedTime(trueSince) > _calm ? wrong : null;
             });
         }
         catch (OperationCanceledException)

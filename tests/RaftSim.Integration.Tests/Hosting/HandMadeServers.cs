@@ -39,10 +39,13 @@ internal sealed class HandMadeServers(string engine) : IAsyncDisposable
     }
 
     /// <summary>Waits for an event of a server whose text contains the words, and returns that text.</summary>
-    public async Task<string> ReportAsync(ServerHost host, string words)
+    public Task<string> ReportAsync(ServerHost host, string words) => ReportAsync(one => one == host, words);
+
+    /// <summary>Does the same for any of some servers.</summary>
+    public async Task<string> ReportAsync(Func<ServerHost, bool> counts, string words)
     {
         string? found = null;
-        await UntilAsync(() => Task.FromResult((found = _events.Where(seen => seen.Host == host).Select(seen => seen.Event.Text)
+        await UntilAsync(() => Task.FromResult((found = _events.Where(seen => counts(seen.Host)).Select(seen => seen.Event.Text)
             .FirstOrDefault(text => text.Contains(words, StringComparison.Ordinal))) is not null));
         return found!;
     }

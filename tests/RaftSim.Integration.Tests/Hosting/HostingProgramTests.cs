@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Cli;
 
 namespace RaftSim.Integration.Tests.Hosting;
@@ -9,8 +10,9 @@ public sealed class HostingProgramTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: if the disk fails, the exit code is not 0, so that a supervisor restarts the program.
-    [Fact]
+    // Goal: if the disk fails, the exit code is not 0, so that a supervisor restarts the program. Windows does not let the
+    // test delete a folder that is in use.
+    [FactOn(Systems.Unix)]
     public async Task Disk_failure_ends_the_program_with_exit_code_1()
     {
         await using ChildServer program = Start("s1", HostingProgram.LoseFolder);

@@ -185,7 +185,13 @@ public sealed class LeaderJobTests
             Servers = servers,
             StateMachine = _ => new SumMachine(),
             LeaderJob = RecordAsync,
-            Configure = options => options.Engine = Engines.Of(engine),
+
+            // A tenure must end before DotNext elects another leader, so both follow the real clock.
+            Configure = options =>
+            {
+                options.Engine = Engines.Of(engine);
+                Quick.KeepDeadServers(options);
+            },
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
         return cluster;

@@ -80,20 +80,23 @@ public sealed class LocalClusterTests
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true }, engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        LocalServer target = cluster.Servers.First(server => server != first);
-        LocalServer other = cluster.Servers.First(server => server != first && server != target);
+        using Elections elections = new(cluster);
+        LocalServer target = null!;
 
-        TransferLeadershipReply moved = await MoveAsync(other, target);
-        TransferLeadershipReply again = await MoveAsync(target, target);
+        // A transfer fails if another election comes first.
+        TransferLeadershipReply moved = await Quick.UntilAsync(cluster, async () =>
+        {
+            (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+            return await MoveAsync(others[1], target = others[0]) is { } reply && reply.From != reply.To ? reply : null;
+        });
 
-        Assert.Equal((first.Status.Id, target.Status.Id), (moved.From, moved.To));
-        Assert.Equal((target.Status.Id, target.Status.Id), (again.From, again.To));
-        Assert.Equal(target, cluster.Leader);
+        Assert.Equal(target.Status.Id, moved.To);
+        await Quick.UntilAsync(cluster, () => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
+        await Quick.UntilAsync(cluster, async () => await MoveAsync(target, target) is { } again
+            && (again.From, again.To, cluster.Leader) == (moved.To, moved.To, target) ? again : null);
 
-        static async Task<TransferLeadershipReply> MoveAsync(LocalServer through, LocalServer to) =>
-            Assert.IsType<TransferLeadershipReply>(await through
-                .RequestAsync(new TransferLeadershipRequest(to.Status.Id.Value, null)).WaitAsync(Quick.SafetyNet));
+        static async Task<TransferLeadershipReply?> MoveAsync(LocalServer through, LocalServer to) =>
+            await through.RequestAsync(new TransferLeadershipRequest(to.Status.Id.Value, null)) as TransferLeadershipReply;
     }
 
     // Goal: a server that is down makes the cluster unhealthy and is pruned; started again it comes back as a
@@ -106,6 +109,7 @@ public sealed class LocalClusterTests
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         AutopilotState whole = await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, whole.FailureTolerance);
+        using Elections elections = new(cluster);
         LocalServer victim = cluster.Servers.First(server => server != cluster.Leader);
         ServerId id = victim.Status.Id;
 
@@ -120,6 +124,9 @@ public sealed class LocalClusterTests
             cluster, witness, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, healed.FailureTolerance);
         Assert.Contains(id, healed.Voters);
+
+        // DotNext's elections follow the real clock.
+        Assert.True(engine is Engines.DotNext || elections.Leaders is [_], "the leader has changed");
     }
 
     // Goal: everything stops and starts: settings and indexes are as they were, and that is no news.

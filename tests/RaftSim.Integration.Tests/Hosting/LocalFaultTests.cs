@@ -95,8 +95,7 @@ public sealed class LocalFaultTests
     {
         await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
         LocalServer added = await AddAsync(cluster);
-        await Quick.UntilAsync(cluster, async () => await added
-            .RequestAsync(new TransferLeadershipRequest(added.Status.Id.Value, null)) as TransferLeadershipReply);
+        await Quick.LeadAsync(cluster, added);
 
         LocalServer founder = cluster.Servers[0];
         await founder.KillAsync().WaitAsync(Quick.SafetyNet);

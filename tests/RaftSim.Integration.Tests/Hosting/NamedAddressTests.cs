@@ -1,4 +1,5 @@
 using System.Net;
+using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -10,16 +11,10 @@ public sealed class NamedAddressTests
     private static int _networks;
 
     // Goal: a server joins by a name whose first records are itself and another server that waits to join.
-    [Theory]
+    [TheoryOn(Systems.Linux)]
     [ClassData(typeof(Engines))]
     public async Task A_join_tries_every_record_of_a_name(string engine)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            // Only Linux makes all of 127.0.0.0/8 local.
-            return;
-        }
-
         await using HandMadeServers servers = new(engine);
         IPAddress[] records = NextRecords();
         ServerHost member = await servers.StartAsync("s1", null, options => options.Bind = new(records[2], 0));
@@ -35,14 +30,9 @@ public sealed class NamedAddressTests
     }
 
     // Goal: a listed server is reached although the first record of its name leads to another server.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         await using HandMadeServers servers = new(Engines.Builtin);
         IPAddress[] records = NextRecords();
         ServerHost stranger = await servers.StartAsync(

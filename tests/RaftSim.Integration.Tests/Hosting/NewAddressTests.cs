@@ -19,6 +19,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     private readonly List<ServerHost> _hosts = [];
     private readonly List<(string Address, ServerEvent Event)> _raised = [];
     private string _engine = Engines.Builtin;
+    private Action<RaftServerOptions>? _configure;
 
     // Goal: after a whole cluster returns at new addresses, it has a leader and its data, and the configuration
     // contains the new addresses.
@@ -122,13 +123,16 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_copy_beside_its_original_is_rejected_on_both_sides(string engine)
     {
-        _engine = engine;
+        (_engine, _configure) = (engine, Quick.KeepDeadServers);
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
         await servers[2].StopAsync().WaitAsync(Quick.SafetyNet);
         _folder.Copy("c", "copy");
         servers[2] = Start("c", "c:1", old);
+
+        // A copy that comes before its original cannot be distinguished from a server that has moved.
+        await UntilAsync(async () => await servers[2].RequestAsync(SumMachine.Add(0)) is CommandReply);
         Start("copy", "copy:1", ["a:1", "b:1", "copy:1"]);
         await UntilAsync(() => Task.FromResult(HasReportedCopy("c:1") && HasReportedCopy("copy:1")));
         await WriteAsync(servers, 2);
@@ -167,6 +171,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
             Transport = received => _hub.Connect(address, received),
         };
         Quick.Configure(options);
+        _configure?.Invoke(options);
         foreach (string peer in listed)
         {
             options.Peers.Add(new ListedPeer("", new ServerAddress(peer)));

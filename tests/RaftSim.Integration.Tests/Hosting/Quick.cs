@@ -15,11 +15,12 @@ internal static class Quick
     public static readonly TimeSpan StateInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Configures a cluster to run ten times as fast as by default. The election timeout stays the same, so that a busy
-    /// machine does not cause elections.
+    /// Configures a cluster to run in <see cref="RunningTime"/>, and ten times as fast as by default, apart from its elections.
+    /// DotNext times those by the real clock, so a test with that engine must hold whichever server leads.
     /// </summary>
     public static void Configure(RaftServerOptions options)
     {
+        options.SystemTime = RunningTime.Clock;
         options.ElectionTimeout = Duration.Seconds(1);
         options.HeartbeatInterval = Duration.Milliseconds(50);
         options.AnnounceInterval = Duration.Milliseconds(100);
@@ -32,6 +33,14 @@ internal static class Quick
             ServerStabilizationTime = Duration.Milliseconds(200),
         };
     }
+
+    /// <summary>Returns what gives a server an engine and <see cref="RunningTime"/>, and leaves the default timings.</summary>
+    public static Action<RaftServerOptions> Defaults(string engine) =>
+        options => (options.Engine, options.SystemTime) = (Engines.Of(engine), RunningTime.Clock);
+
+    /// <summary>Keeps autopilot from removing a server that a test has stopped, however long the test takes to go on.</summary>
+    public static void KeepDeadServers(RaftServerOptions options) =>
+        options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
 
     /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
     public static async Task<LocalCluster> StartAsync(
@@ -99,6 +108,23 @@ internal static class Quick
             await events.Reader.ReadAsync(net.Token);
         }
     }
+
+    /// <summary>Waits until a condition holds.</summary>
+    public static Task UntilAsync(LocalCluster cluster, Func<bool> holds) =>
+        UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
+
+    /// <summary>Waits until all servers are healthy voters, and returns the one that leads then, and the others.</summary>
+    public static async Task<(LocalServer Leader, LocalServer[] Others)> SettledAsync(LocalCluster cluster)
+    {
+        await HealthAsync(cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == cluster.Servers.Count);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(SafetyNet);
+        return (leader, [.. cluster.Servers.Where(server => server != leader)]);
+    }
+
+    /// <summary>Asks for a transfer until a server leads.</summary>
+    public static Task LeadAsync(LocalCluster cluster, LocalServer server) => UntilAsync(cluster, async () =>
+        await server.RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null)) is TransferLeadershipReply
+        && cluster.Leader == server ? server : null);
 
     /// <summary>Requests the health until it meets the condition.</summary>
     public static Task<AutopilotState> HealthAsync(

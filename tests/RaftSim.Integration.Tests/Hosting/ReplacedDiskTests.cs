@@ -18,21 +18,14 @@ public sealed class ReplacedDiskTests
             await Quick.StartAsync(3, folder.Path, new LoopbackHub(), static _ => new FileSum(), Configure, engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer follower = cluster.Servers.First(server => server != leader);
-        LogIndex last = LogIndex.Zero;
-        for (int i = 0; i < Commands; i++)
-        {
-            last = Assert.IsType<CommandReply>(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)).Index;
-        }
-
-        await UntilAsync(() => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
+        LogIndex last = await SumMachine.AddAsync(leader, Commands);
+        await Quick.UntilAsync(cluster, () => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
         await follower.KillAsync();
         Directory.Delete(Path.Combine(folder.Path, follower.Name), recursive: true);
         await follower.StartAsync().WaitAsync(Quick.SafetyNet);
 
-        await UntilAsync(() => follower.Status.Applied >= last);
+        await Quick.UntilAsync(cluster, () => follower.Status.Applied >= last);
         Assert.Equal(Commands, SumMachine.SumOf(await follower.RequestAsync(new QueryRequest(new byte[1], Stale: true))));
-
-        Task UntilAsync(Func<bool> holds) => Quick.UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
 
         static void Configure(RaftServerOptions options) => (options.SnapshotEntries, options.TrailingEntries) = (10, 2);
     }

@@ -98,19 +98,42 @@ public sealed class RestoreTests
         SavedPartReply saved = Assert.IsType<SavedPartReply>(
             await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).WaitAsync(Quick.SafetyNet));
         Assert.True(saved.IsLast);
+        await using MemoryStream archive = new();
+        await new RaftClient(asked).SaveAsync(archive).WaitAsync(Quick.SafetyNet);
         await AddAsync(asked, 100);
-        LogIndex restore = await UntilVerifiedAsync(asked, saved);
 
+        (LogIndex restore, leader) = await UntilVerifiedAsync(cluster, saved);
         await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        asked = cluster.Servers.First(server => server != leader);
         ErrorReply refused = await Quick.UntilAsync(cluster, async () =>
             await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)) is ErrorReply { Kind: not ServerErrorKind.NoLeader } error
                 ? error : null);
+
         Assert.StartsWith("the restore was aborted", refused.Text, StringComparison.Ordinal);
         Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
-
-        restore = await UntilVerifiedAsync(asked, saved);
-        Assert.IsType<CommandReply>(await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)));
+        await new RaftClient(asked).RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
         Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+    }
+
+    // Goal: an operator's restore succeeds although leadership moves before any of its steps.
+    [Theory]
+    [InlineData(Engines.Builtin, nameof(RestoreVerb.Write))]
+    [InlineData(Engines.Builtin, nameof(RestoreVerb.Verify))]
+    [InlineData(Engines.Builtin, nameof(RestoreVerb.Commit))]
+    [InlineData(Engines.DotNext, nameof(RestoreVerb.Commit))]
+    public async Task A_restore_outlasts_a_change_of_the_leader(string engine, string step)
+    {
+        await using LocalCluster cluster = await StartAsync(engine);
+        (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        await using MemoryStream archive = new();
+        await new RaftClient(others[0]).SaveAsync(archive).WaitAsync(Quick.SafetyNet);
+        await AddAsync(others[0], 100);
+
+        Deposing server = new(cluster, others[0], Enum.Parse<RestoreVerb>(step));
+        await new RaftClient(server).RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
+
+        Assert.True(server.HasDeposed);
+        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
     // Goal: a restore is refused until all servers are upgraded, because an older server would stop at the new commands
@@ -161,14 +184,19 @@ public sealed class RestoreTests
         Assert.NotEmpty(await SaveAsync(api, "?stale"));
     }
 
-    private static async Task<LogIndex> UntilVerifiedAsync(LocalServer asked, SavedPartReply saved)
+    // Brings a restore to its last step, and returns it with its leader.
+    private static async Task<(LogIndex Restore, LocalServer Leader)> UntilVerifiedAsync(
+        LocalCluster cluster, SavedPartReply saved)
     {
-        LogIndex restore = Assert.IsType<CommandReply>(
-            await StepAsync(asked, new(RestoreVerb.Begin), saved.StateMachine)).Index;
-        Assert.IsType<CommandReply>(await asked.RequestAsync(
-            new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content)).WaitAsync(Quick.SafetyNet));
-        Assert.IsType<CommandReply>(await StepAsync(asked, new(RestoreVerb.Verify, restore, 1)));
-        return restore;
+        LocalServer leader = null!;
+        CommandReply begun = await Quick.UntilAsync(cluster, async () =>
+            await StepAsync(leader = await cluster.WaitForLeaderAsync(), new(RestoreVerb.Begin), saved.StateMachine)
+                is CommandReply reply
+            && await leader.RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Write, reply.Index), saved.Content))
+                is CommandReply
+            && await StepAsync(leader, new(RestoreVerb.Verify, reply.Index, 1)) is CommandReply
+            && cluster.Leader == leader ? reply : null);
+        return (begun.Index, leader);
     }
 
     private static Task<ServerReply> StepAsync(LocalServer asked, RestoreStep step, string payload = "") => asked.RequestAsync(
@@ -177,7 +205,7 @@ public sealed class RestoreTests
     private static Task<LocalCluster> StartAsync(string engine, string? folder = null) => Quick.StartAsync(
         folder: folder,
         stateMachine: _ => new SumMachine(),
-        configure: options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
+        configure: Quick.KeepDeadServers,
         engine: engine);
 
     private static async Task<WebApplication> ServeAsync(LocalServer server)
@@ -213,6 +241,27 @@ public sealed class RestoreTests
     private static async Task<string> MembersAsync(LocalServer server) => string.Join(' ', Assert
         .IsType<RaftConfigurationReply>(await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false))
             .WaitAsync(Quick.SafetyNet)).Servers.Select(member => member.Id));
+
+    // Moves the leadership before it passes on the first step of a kind.
+    private sealed class Deposing(LocalCluster cluster, LocalServer server, RestoreVerb verb) : IOperator
+    {
+        public string Name => server.Name;
+
+        public string Region => server.Region;
+
+        public bool HasDeposed { get; private set; }
+
+        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+        {
+            if (!HasDeposed && request is RestoreSnapshotRequest restore && restore.Step.Verb == verb)
+            {
+                HasDeposed = true;
+                await Quick.LeadAsync(cluster, cluster.Servers.First(one => one != cluster.Leader));
+            }
+
+            return await server.RequestAsync(request, cancellationToken);
+        }
+    }
 
     // Announces the capabilities of a release without restores.
     private sealed class OlderVersion(ITransport inner) : ITransport, IAsyncDisposable

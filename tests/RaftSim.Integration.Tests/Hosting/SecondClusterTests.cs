@@ -1,5 +1,4 @@
 using RaftSim.Integration.Tests.Http;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -26,10 +25,10 @@ public sealed class SecondClusterTests
     public async Task A_second_cluster_is_reported_and_gives_out_no_token(string engine)
     {
         await using HandMadeServers servers = new(engine);
-        ServerHost leader = await LoseFounderAsync(servers);
+        ServerHost member = await LoseFounderAsync(servers);
         ServerHost back = await servers.StartAsync("s1", "s1:1");
         Assert.Contains("--join", await servers.ReportAsync(back, "second cluster"), StringComparison.Ordinal);
-        Assert.Contains("--join", await servers.ReportAsync(leader, "second cluster"), StringComparison.Ordinal);
+        Assert.Contains("--join", await servers.ReportAsync(host => host != back, "second cluster"), StringComparison.Ordinal);
 
         await using ApiServer api = await ApiServer.StartAsync(back, options => options.Access.Enabled = true);
         Reply refused = await api.SendAsync("POST", "/v1/acl/bootstrap");
@@ -37,7 +36,7 @@ public sealed class SecondClusterTests
         Assert.Contains("second cluster", refused.Text, StringComparison.Ordinal);
 
         // The first cluster gives its server up, so the address is free.
-        await leader.RequestAsync(new RemoveServerRequest(null, "s1:1"));
+        await member.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.UntilAsync(async () => (await api.SendAsync("POST", "/v1/acl/bootstrap")).Status == 200);
     }
 
@@ -46,19 +45,18 @@ public sealed class SecondClusterTests
     public async Task A_server_forms_its_cluster_when_the_other_one_has_stopped_writing()
     {
         await using HandMadeServers servers = new(Engines.Builtin);
-        ServerHost leader = await LoseFounderAsync(servers);
+        ServerHost member = await LoseFounderAsync(servers);
         ServerHost other = await servers.StartAsync(
             "e1", "s1:1", options => (options.Region, options.FormationDelay) = ("eu", Duration.Seconds(2)));
         await servers.ReportAsync(other, "is in region");
-        await leader.RequestAsync(new RemoveServerRequest(null, "s1:1"));
+        await member.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.VotersAsync(other, 1);
     }
 
-    // Returns the leader of the two that remain.
+    // Returns one of the two that remain, once a leader knows of the loss.
     private static async Task<ServerHost> LoseFounderAsync(HandMadeServers servers)
     {
-        ServerHost founder = await servers.StartAsync(
-            "s1", "s1:1", options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false });
+        ServerHost founder = await servers.StartAsync("s1", "s1:1", Quick.KeepDeadServers);
         ServerHost[] others =
         [
             await servers.StartAsync("s2", "s2:1", options => options.Join.Add(new("s1:1"))),
@@ -68,10 +66,7 @@ public sealed class SecondClusterTests
         await servers.UntilAsync(() => Task.FromResult(Array.TrueForAll(
             others, other => other.Status.Configuration.VoterCount == 3 && other.Status.Commit >= founder.Status.LastIndex)));
         await founder.DisposeAsync();
-        ServerHost? leader = null;
-        await servers.UntilAsync(() => Task.FromResult(
-            (leader = Array.Find(others, other => other.Status.Role == RaftRole.Leader)) is not null));
-        await servers.ReportAsync(leader!, "is marked as failed");
-        return leader!;
+        await servers.ReportAsync(host => host != founder, "s1 has not responded");
+        return others[0];
     }
 }

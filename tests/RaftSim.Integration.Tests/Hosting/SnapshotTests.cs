@@ -21,15 +21,12 @@ public sealed class SnapshotTests
                 options.SnapshotEntries = 20;
                 options.SnapshotChunkBytes = 64;
                 options.TrailingEntries = 5;
-                options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+                Quick.KeepDeadServers(options);
             }, engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer away = cluster.Servers.First(server => server != leader);
         await away.StopAsync().WaitAsync(Quick.SafetyNet);
-        for (int i = 0; i < 100; i++)
-        {
-            Assert.IsType<CommandReply>(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
-        }
+        await SumMachine.AddAsync(leader, times: 100);
 
         Task fetched = Heard(cluster, away, "fetched from the leader");
         await away.StartAsync().WaitAsync(Quick.SafetyNet);
@@ -58,7 +55,7 @@ public sealed class SnapshotTests
             folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
             {
                 options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
-                options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+                Quick.KeepDeadServers(options);
             });
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer away = cluster.Servers.First(server => server != leader);
@@ -106,15 +103,12 @@ public sealed class SnapshotTests
             {
                 options.SnapshotEntries = 20;
                 options.TrailingEntries = 5;
-                options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+                Quick.KeepDeadServers(options);
             }, engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer away = cluster.Servers.First(server => server != leader);
         await away.StopAsync().WaitAsync(Quick.SafetyNet);
-        for (int i = 0; i < 100; i++)
-        {
-            Assert.IsType<CommandReply>(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
-        }
+        await SumMachine.AddAsync(leader, times: 100);
 
         takesNone = true;
         Task stopped = Heard(

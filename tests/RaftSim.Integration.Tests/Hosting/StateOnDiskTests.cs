@@ -19,6 +19,8 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     private FileSum Machine => _machines["s1"];
 
+    private int Captures => _machines.Values.Sum(static machine => machine.Captures);
+
     private string StateFile => Path.Combine(_folder.Path, "s1", "state", FileSum.FileName);
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -74,7 +76,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
     }
 
-    // Goal: the leader takes one snapshot when a follower needs it, whether that keeps its state on disk or in memory. Afterwards
+    // Goal: a leader takes one snapshot when a follower needs it, whether that keeps its state on disk or in memory. Afterwards
     // no server has a state on disk twice.
     [Theory]
     [InlineData(Engines.Builtin, false)]
@@ -86,22 +88,24 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer away = _cluster.Servers.First(server => server != leader);
         await away.KillAsync().WaitAsync(Quick.SafetyNet);
         _isInMemory = name => isInMemory && name == away.Name;
-        LogIndex last = await AddAsync(leader, times: 150);
-        await UntilAsync(() => leader.Status.Snapshot.Index.Value >= 80);
-        Assert.Equal(0, _machines[leader.Name].Captures);
+        LogIndex last = await SumMachine.AddAsync(leader, times: 150);
+        await UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
+        Assert.Equal(0, Captures);
+        using Elections elections = new(_cluster);
 
         await away.StartAsync().WaitAsync(Quick.SafetyNet);
         await Quick.UntilAsync(_cluster, async () =>
             await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
             && SumMachine.SumOf(reply) == 150 ? reply : null);
-        Assert.Equal(1, _machines.Values.Sum(static machine => machine.Captures));
+        Assert.InRange(Captures, 1, elections.Leaders.Length);
         Assert.Equal(
             isInMemory ? [] : [(true, RestoreReason.Leader)],
-            _machines[away.Name].Restores.Select(restore => (restore.Index >= last, restore.Reason)));
+            _machines[away.Name].Restores.Select(restore => (restore.Index >= last, restore.Reason)).Distinct());
+        Assert.InRange(_machines[away.Name].Restores.Count, 0, Captures);
         await UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
     }
 
-    // Goal: the leader keeps the log after a snapshot while a follower loads it, so that one snapshot is enough.
+    // Goal: a leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_slow_follower_needs_only_one_snapshot(string engine)
@@ -109,8 +113,9 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer slow = _cluster.Servers.First(server => server != leader);
         await slow.KillAsync().WaitAsync(Quick.SafetyNet);
-        await AddAsync(leader, times: 100);
-        await UntilAsync(() => leader.Status.Snapshot.Index.Value >= 60);
+        await SumMachine.AddAsync(leader, times: 100);
+        await UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
+        using Elections elections = new(_cluster);
 
         using ManualResetEventSlim mayLoad = new();
         TaskCompletionSource fetched = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -121,11 +126,13 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         };
         await slow.StartAsync().WaitAsync(Quick.SafetyNet);
         await fetched.Task.WaitAsync(Quick.SafetyNet);
-        LogIndex last = await AddAsync(leader, times: 100);
+        LogIndex last = await SumMachine.AddAsync(leader, times: 100);
         await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
         mayLoad.Set();
-        await UntilAsync(() => _machines[slow.Name].Applied.Contains(last));
-        Assert.Equal((1, 100), (_machines[leader.Name].Captures, _machines[slow.Name].Applied.Count));
+        await UntilAsync(() => slow.Status.Applied >= last);
+        Assert.InRange(Captures, 1, elections.Leaders.Length);
+        Assert.Equal(200, SumMachine.SumOf(await AskAsync(slow, new QueryRequest(new byte[1], Stale: true))));
+        Assert.True(Captures > 1 || _machines[slow.Name].Applied.Count == 100, "the rest has not come from the log");
     }
 
     // Goal: a data folder with a checkpoint of format 1 and a stub opens with its state and its session.
@@ -362,8 +369,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         new DirectoryInfo(Path.Combine(_folder.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
             is [{ Exists: true } file] && file.Length < 512 + FileSum.StateBytes;
 
-    private Task<LocalCluster> UntilAsync(Func<bool> holds) =>
-        Quick.UntilAsync(_cluster, () => Task.FromResult(holds() ? _cluster : null));
+    private Task UntilAsync(Func<bool> holds) => Quick.UntilAsync(_cluster, holds);
 
     // Returns the leader.
     private async Task<LocalServer> StartAsync(string engine, int servers = 1)
@@ -376,7 +382,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             options.SnapshotEntries = 10;
             options.TrailingEntries = 2;
             options.SegmentBytes = options.Engine is null ? 4_096 : options.SegmentBytes;
-            options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+            Quick.KeepDeadServers(options);
             _configure(options);
         }
     }

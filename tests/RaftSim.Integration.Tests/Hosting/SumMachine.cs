@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
@@ -26,6 +27,23 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
         byte[] payload = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(payload, number);
         return new ProposeRequest(payload);
+    }
+
+    /// <summary>
+    /// Adds 1 several times, each exactly once whichever server leads, and returns the index of the last command. The session
+    /// stays open, so that no entry follows.
+    /// </summary>
+    public static async Task<LogIndex> AddAsync(IOperator through, int times)
+    {
+        ClientSession session = await ClientSession
+            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).WaitAsync(Quick.SafetyNet);
+        LogIndex last = LogIndex.Zero;
+        for (int i = 0; i < times; i++)
+        {
+            last = (await session.ApplyWithIndexAsync(Add(1).Payload).WaitAsync(Quick.SafetyNet)).Index;
+        }
+
+        return last;
     }
 
     public static long SumOf(ServerReply reply) => BinaryPrimitives.ReadInt64LittleEndian(

@@ -44,19 +44,19 @@ public sealed class TraceTests : IDisposable
     public async Task A_forwarded_command_is_one_trace(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        LocalServer follower = cluster.Servers.First(server => server != leader);
+        using Elections elections = new(cluster);
 
-        await new RaftClient(follower).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
+        // Whichever server leads, the others forward their commands.
+        foreach (LocalServer server in cluster.Servers)
+        {
+            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
+        }
 
-        // A follower that has applied the command answers before the leader's answer arrives.
-        Dictionary<string, Activity> all = await EndedAsync("raft Propose", "raft Propose forwarded", "raft commit");
-        Activity asked = all["raft Propose"];
-        Activity forwarded = all["raft Propose forwarded"];
-        Activity commit = all["raft commit"];
-        Assert.Equal((_caller.SpanId, follower.Name), (asked.ParentSpanId, asked.GetTagItem("server")));
-        Assert.Equal((asked.SpanId, leader.Name), (forwarded.ParentSpanId, forwarded.GetTagItem("server")));
-        Assert.Equal((forwarded.SpanId, leader.Name), (commit.ParentSpanId, commit.GetTagItem("server")));
+        (Activity asked, Activity forwarded, Activity commit) = await ForwardedAsync();
+        LocalServer leader = cluster.Servers.Single(server => server.Name.Equals(forwarded.GetTagItem("server")));
+        Assert.Contains(leader.Status.Id, elections.Leaders);
+        Assert.Equal((_caller.SpanId, leader.Name), (asked.ParentSpanId, commit.GetTagItem("server")));
+        Assert.Contains(cluster.Servers, server => server != leader && server.Name.Equals(asked.GetTagItem("server")));
         Assert.Equal(asked.GetTagItem("raft.index"), commit.GetTagItem("raft.index"));
         Assert.InRange(commit.StartTimeUtc, forwarded.StartTimeUtc, forwarded.StartTimeUtc + forwarded.Duration);
     }
@@ -93,6 +93,27 @@ public sealed class TraceTests : IDisposable
 
         Dictionary<string, Activity> all = await EndedAsync("raft GetAutopilotHealth");
         Assert.Equal(["raft GetAutopilotHealth", "raft Propose", "raft commit"], all.Keys.Order(StringComparer.Ordinal));
+    }
+
+    // Waits for three activities that are each the parent of the next. A follower that has applied a command answers before the
+    // leader's answer arrives, so they end in any order.
+    private async Task<(Activity Asked, Activity Forwarded, Activity Commit)> ForwardedAsync()
+    {
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        List<Activity> ended = [];
+        IEnumerable<(Activity, Activity, Activity)> chains =
+            from asked in ended
+            join forwarded in ended on asked.SpanId equals forwarded.ParentSpanId
+            join commit in ended on forwarded.SpanId equals commit.ParentSpanId
+            where (asked.OperationName, forwarded.OperationName, commit.OperationName)
+                is ("raft Propose", "raft Propose forwarded", "raft commit")
+            select (asked, forwarded, commit);
+        while (!chains.Any())
+        {
+            ended.Add(await _ended.Reader.ReadAsync(net.Token));
+        }
+
+        return chains.First();
     }
 
     private async Task<Dictionary<string, Activity>> EndedAsync(params string[] names)

@@ -37,7 +37,7 @@ public sealed class LimitTests
         {
             limits.HeaderBytesMax = 1_024;
             limits.BodyBytesMax = 200;
-            limits.RequestTimeout = Duration.Milliseconds(200);
+            limits.RequestTimeout = status is "408 Request Timeout" ? Duration.Milliseconds(200) : limits.RequestTimeout;
         });
 
         string reply = await SendAsync(app, Padded(request));

@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using Microsoft.AspNetCore.Builder;
+using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
@@ -175,10 +176,10 @@ public sealed class OperatorSnapshotTests : IDisposable
     }
 
     // Goal: a temporary folder in memory is the last choice.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public void A_folder_on_a_disk_comes_before_one_in_memory()
     {
-        if (OperatingSystem.IsLinux() && Directory.Exists("/dev/shm") && !DiskSpace.IsMemory(AppContext.BaseDirectory))
+        if (Directory.Exists("/dev/shm") && !DiskSpace.IsMemory(AppContext.BaseDirectory))
         {
             DirectoryInfo memory = Directory.CreateDirectory($"/dev/shm/{Path.GetRandomFileName()}");
             (bool isMemory, string[] order) =

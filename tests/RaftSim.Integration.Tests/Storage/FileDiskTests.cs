@@ -105,14 +105,9 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     }
 
     // Goal: a full disk is distinguished from a failure. The test uses a device that is always full.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public void Full_disk_is_reported_as_full()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         File.CreateSymbolicLink(Path.Combine(Folder, "a"), "/dev/full");
         _disk.Submit(new(1, DiskOpKind.Write, A, Data: new byte[] { 1 }));
         DiskCompletion completion = AwaitCompletion();
@@ -130,14 +125,9 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Equal(expected, FileDisk.StatusOf(kind, new IOException("No space left on device", hresult: 28)));
 
     // Goal: a failed sync is never reported as a success, nor is any later operation (fsyncgate).
-    [Fact]
+    [FactOn(Systems.Linux)]
     public void Failed_sync_is_reported_and_final()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         // This device cannot be synced: fdatasync returns EINVAL.
         File.CreateSymbolicLink(Path.Combine(Folder, "a"), "/dev/full");
         _disk.Submit(new(1, DiskOpKind.Create, new("b")));

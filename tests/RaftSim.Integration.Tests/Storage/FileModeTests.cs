@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -18,7 +19,7 @@ public sealed class FileModeTests : IDisposable
 
     // Goal: the data folder with its new parents, everything in it and a saved archive have the modes 700 and 600. An archive
     // does not inherit the mode of an unfinished one.
-    [Theory]
+    [TheoryOn(Systems.Unix)]
     [ClassData(typeof(Engines))]
     public async Task Stored_data_is_accessible_only_to_its_owner(string engine)
     {
@@ -36,29 +37,26 @@ public sealed class FileModeTests : IDisposable
         Assert.All(
             ["parents", ".lock", "log-0000000000000001.seg", "cluster.json", "a.snap"],
             name => Assert.Contains(all, one => one.Name.StartsWith(name, StringComparison.Ordinal)));
-        Assert.Empty(OperatingSystem.IsWindows() ? [] : all
+        Assert.Empty(all
             .Where(static one => one.UnixFileMode != (one is DirectoryInfo ? OwnFolder : OwnFile))
             .Select(static one => one.FullName));
     }
 
     // Goal: a folder that its operator has made opens, and keeps its mode.
-    [Fact]
+    [FactOn(Systems.Unix)]
     public void An_existing_folder_keeps_its_mode()
     {
-        if (!OperatingSystem.IsWindows())
-        {
-            const UnixFileMode Shared = OwnFolder | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
-            File.SetUnixFileMode(_folder.Path, Shared);
-            using FileDisk disk = new(_folder.Path, static _ => { });
-            Assert.Equal(Shared, File.GetUnixFileMode(_folder.Path));
-        }
+        const UnixFileMode Shared = OwnFolder | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+        File.SetUnixFileMode(_folder.Path, Shared);
+        using FileDisk disk = new(_folder.Path, static _ => { });
+        Assert.Equal(Shared, File.GetUnixFileMode(_folder.Path));
     }
 
     // Goal: a temporary file is private in the moment in which it has a name, too.
-    [Fact]
+    [FactOn(Systems.Unix)]
     public void A_temporary_file_is_for_its_owner_only()
     {
         using FileStream file = Assert.IsType<FileStream>(TemporaryFile.Open(server: null));
-        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(file.SafeFileHandle) == OwnFile);
+        Assert.Equal(OwnFile, File.GetUnixFileMode(file.SafeFileHandle));
     }
 }

@@ -75,7 +75,7 @@ public sealed class HttpsTests : IDisposable
         Assert.EndsWith(": it has no certificate", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
 
         TlsOptions cli = _authority.Issue("cli.global.nomad");
-        using X509Certificate2 certificate = X509Certificate2.CreateFromPemFile(cli.CertFile, cli.KeyFile);
+        using X509Certificate2 certificate = TestAuthority.Load(cli);
         using HttpClient known = NewClient(certificate);
         Assert.Equal("[\"global\"]", await known.GetStringAsync(web.Urls.Single() + Path));
     }
@@ -91,7 +91,7 @@ public sealed class HttpsTests : IDisposable
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host, api => api.Certificates = certificates);
         TlsOptions cli = _authority.Issue("cli.global.nomad");
-        using X509Certificate2 certificate = X509Certificate2.CreateFromPemFile(cli.CertFile, cli.KeyFile);
+        using X509Certificate2 certificate = TestAuthority.Load(cli);
         SslClientAuthenticationOptions tls = _authority.Trusted("127.0.0.1");
         tls.ClientCertificates = [certificate];
         await using RemoteServer remote = new(port.Url, tls);

@@ -53,6 +53,13 @@ internal sealed class TestAuthority : IDisposable
     /// <summary>The file with the certificate of the authority.</summary>
     public string CaFile => PathOf("ca.pem");
 
+    /// <summary>Loads an issued certificate with its key. The TLS of Windows uses only keys that were imported.</summary>
+    public static X509Certificate2 Load(TlsOptions files)
+    {
+        using X509Certificate2 joined = X509Certificate2.CreateFromPemFile(files.CertFile, files.KeyFile);
+        return X509CertificateLoader.LoadPkcs12(joined.Export(X509ContentType.Pkcs12), null);
+    }
+
     public void Dispose()
     {
         _certificate.Dispose();

@@ -67,7 +67,7 @@ public sealed class TlsCommandTests : IDisposable
     [InlineData("0.0.0.0", "127.0.0.1", true, "TLS (--tls-cert-file)")]
     public void An_unprotected_server_warns(string http, string rpc, bool hasTokens, string missing)
     {
-        using StringWriter error = new();
+        using StringWriter error = new() { NewLine = "\n" };
         Terminal terminal = new() { Out = TextWriter.Null, Error = error, Folder = _folder.Path };
         SettingValues values = SettingValues.Read(hasTokens ? [new(KnownSettings.Acl, "true")] : [], terminal);
         TlsSettings.Warn(values, terminal, new(IPAddress.Parse(http), 1), new(IPAddress.Parse(rpc), 2), certificates: null);

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
@@ -136,7 +137,7 @@ public sealed class TlsTrustTests : IDisposable
     }
 
     // Goal: a server does not start with a key that no handshake would succeed with.
-    [Fact]
+    [FactOn(Systems.Linux)]
     public void A_curve_that_TLS_lacks_is_refused_at_the_start()
     {
         using ECDsa key = ECDsa.Create(ECCurve.CreateFromFriendlyName("secp256k1"));

@@ -23,6 +23,7 @@ internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? l
     public static TcpTransportOptions Quick { get; } = new()
     {
         Listen = new(IPAddress.Loopback, 0),
+        SystemTime = Hosting.RunningTime.Clock,
         BackoffMin = TimeSpan.FromMilliseconds(5),
         BackoffMax = TimeSpan.FromMilliseconds(50),
     };

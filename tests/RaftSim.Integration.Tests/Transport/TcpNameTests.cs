@@ -19,17 +19,11 @@ public sealed class TcpNameTests : IAsyncDisposable
 
     // Goal: if an address does not answer, or belongs to a different program, there is time to try the next one. The
     // correct address is remembered.
-    [Theory]
+    [TheoryOn(Systems.Linux)]
     [InlineData("")]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n")]
     public async Task Next_address_of_a_name_is_tried(string answer)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            // Only Linux makes all of 127.0.0.0/8 local.
-            return;
-        }
-
         TransportEndpoint server = await _world.StartAsync();
         IPEndPoint good = IPEndPoint.Parse(server.Address.Value);
         byte[] neighbour = good.Address.GetAddressBytes();

@@ -13,6 +13,9 @@ public enum Storing
     /// <summary>The same, but <c>Dispose</c> stores the count, too. A crash must not let it.</summary>
     AlsoAtDispose,
 
+    /// <summary>Correct, too, and the locked file has a content, which Windows lets no other reader see.</summary>
+    BesideLockedFile,
+
     /// <summary>Wrong: every command stores the count.</summary>
     AtEveryCommand,
 
@@ -41,6 +44,7 @@ internal sealed class FileCounter(Storing storing) : IDiskStateMachine
     {
         Folder = folder;
         _lock = File.Create(Path.Combine(folder, "lock"));
+        _lock.SetLength(storing == Storing.BesideLockedFile ? 1 : 0);
         if (Read("state") is { } state)
         {
             Count = BitConverter.ToInt64(state);

@@ -1,3 +1,4 @@
+using RaftSim.Conformance;
 using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Simulation.Tests.Machines;
@@ -11,38 +12,44 @@ public sealed class FolderWatchTests : IDisposable
 
     // Goal: a crash leaves every state that the order of the changes determines, and none that the code did not go through.
     // The folder begins with a=1 and b=1. A step writes (=), appends (+), renames (>) or deletes (-).
-    [Theory]
-    [InlineData("a+23", "a=1 b=1 | a=12 b=1 | a=123 b=1")]
+    [TheoryOn(Systems.Linux)]
     [InlineData("a=2 b=2", "a=2 b=1 | a=2 b=2")]
     [InlineData("b=2 a+2", "a=1 b=2 | a=12 b=2")]
     [InlineData("a=2 b=2 a=3", "a=3 b=2")]
     [InlineData("a>c b-", "b=1 c=1 | c=1")]
     [InlineData("t=2 t>a t=3 t>b", "a=1 b=1 t= | a=2 b=1 | a=2 b=1 t= | a=2 b=3")]
-    public void A_crash_leaves_only_states_that_the_folder_has_had(string steps, string states)
-    {
-        Array.ForEach(["a=1", "b=1"], Do);
-        FolderImage before = FolderImage.Of(_folder);
-        using FolderWatch watch = new(_folder);
-        Array.ForEach(steps.Split(' '), Do);
-        (FolderImage after, IReadOnlyList<FileChange> changes) = watch.Finish();
+    public void A_crash_leaves_only_states_that_the_folder_has_had(string steps, string states) =>
+        Assert.Equal(states, StatesLeftBy(steps));
 
-        IEnumerable<string> left = Enumerable.Range(1, 60)
-            .Select(seed => Describe(before.Between(after, changes, new Prng((ulong)seed)))).Distinct();
-
-        Assert.Equal(states, string.Join(" | ", left.Order(StringComparer.Ordinal)));
-    }
+    // Goal: the order is known on every system if only one file changes.
+    [Fact]
+    public void A_crash_leaves_any_part_of_an_append() => Assert.Equal("a=1 b=1 | a=12 b=1 | a=123 b=1", StatesLeftBy("a+23"));
 
     // Goal: a change that the watch has not seen, as through a mapped file, rules out every state in between.
     [Fact]
     public void A_change_of_unknown_order_leaves_only_the_last_state()
     {
         Array.ForEach(["a=1", "b=1"], Do);
-        FolderImage before = FolderImage.Of(_folder);
+        FolderImage before = FolderImage.Of(_folder)!;
         Array.ForEach(["a=2", "b+2345"], Do);
-        FolderImage after = FolderImage.Of(_folder);
+        FolderImage after = FolderImage.Of(_folder)!;
 
         Assert.All(Enumerable.Range(1, 20), seed =>
             Assert.Same(after, before.Between(after, [new("b", FileChangeKind.Written)], new Prng((ulong)seed))));
+    }
+
+    private string StatesLeftBy(string steps)
+    {
+        Array.ForEach(["a=1", "b=1"], Do);
+        FolderImage before = FolderImage.Of(_folder)!;
+        using FolderWatch watch = new(_folder);
+        Array.ForEach(steps.Split(' '), Do);
+        FolderImage after = FolderImage.Of(_folder)!;
+        IReadOnlyList<FileChange> changes = watch.ChangesUntil(after);
+
+        IEnumerable<string> left = Enumerable.Range(1, 60)
+            .Select(seed => Describe(before.Between(after, changes, new Prng((ulong)seed)))).Distinct();
+        return string.Join(" | ", left.Order(StringComparer.Ordinal));
     }
 
     private void Do(string step)

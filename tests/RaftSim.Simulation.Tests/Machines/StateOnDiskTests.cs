@@ -81,14 +81,16 @@ public sealed class StateOnDiskTests
     }
 
     // Goal: a correct store with real files passes under all faults, and leaves no folder behind.
-    [Fact]
-    public void A_correct_store_passes_and_its_folders_are_deleted()
+    [Theory]
+    [InlineData(Storing.OneFile)]
+    [InlineData(Storing.BesideLockedFile)]
+    public void A_correct_store_passes_and_its_folders_are_deleted(Storing storing)
     {
         List<FileCounter> counters = [];
         ServiceTest<FileCounter> test = new(
             () =>
             {
-                counters.Add(new FileCounter(Storing.OneFile));
+                counters.Add(new FileCounter(storing));
                 return counters[^1];
             },
             _counts);
@@ -101,9 +103,14 @@ public sealed class StateOnDiskTests
     // Goal: each way of separating the state from its checkpoint is found.
     [Theory]
     [InlineData(Storing.AtEveryCommand, "must be stored in one transaction")]
-    [InlineData(Storing.TwoFiles, "must be stored in one transaction")]
     [InlineData(Storing.OneCallLate, "although its state was durable")]
-    public void A_mistake_is_found(Storing storing, string explanation)
+    public void A_mistake_is_found(Storing storing, string explanation) => RequireFound(storing, explanation);
+
+    // Goal: a crash between the changes of two files is found where the system reports their order.
+    [FactOn(Systems.Linux)]
+    public void A_checkpoint_in_a_second_file_is_found() => RequireFound(Storing.TwoFiles, "must be stored in one transaction");
+
+    private static void RequireFound(Storing storing, string explanation)
     {
         Violation? found = Enumerable.Range(1, 20).Select(seed => new SimScenario
         {

@@ -109,7 +109,7 @@ public sealed class PageStateTests
         await using ServerHost server = Quick.Alone();
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         await using ApiServer api = await ApiServer.StartAsync(
-            server, options => options.Access.Enabled = true, TimeProvider.System);
+            server, options => options.Access.Enabled = true, RunningTime.Clock);
         JsonNode manager = await SendAsync("POST", "/v1/acl/bootstrap");
         JsonNode token = await SendAsync("PUT", "/v1/acl/token", """{"Type":"management"}""", (string)manager["SecretID"]!);
         await using PageStream page = await PageStream.OpenAsync(api, ("X-Nomad-Token", (string)token["SecretID"]!));
@@ -135,11 +135,12 @@ public sealed class PageStateTests
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         LocalServer other = cluster.Servers.First(server => server != leader);
-        await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, TimeProvider.System);
-        await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, TimeProvider.System);
+        await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, RunningTime.Clock);
+        await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, RunningTime.Clock);
         await using PageStream page = await PageStream.OpenAsync(atOther);
         string led = leader.Status.Id.ToString();
-        await page.UntilAsync(now => (string?)now["Leader"] == led && now["Servers"]!.AsArray().Count == 3);
+        await page.UntilAsync(now =>
+            (string?)now["Leader"] == cluster.Leader?.Status.Id.Value && now["Servers"]!.AsArray().Count == 3);
 
         await leader.KillAsync().WaitAsync(Quick.SafetyNet);
         await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
@@ -158,7 +159,7 @@ public sealed class PageStateTests
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
         {
-            await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, TimeProvider.System);
+            await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, RunningTime.Clock);
             await Quick.UntilAsync(cluster, async () =>
             {
                 await Task.WhenAll(Enumerable.Range(0, Writes).Select(

@@ -1,0 +1,117 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>
+/// Three servers in processes of their own. They follow the real clock, so any of them may lead at any time, or none for a while.
+/// Autopilot removes none until a test asks for that.
+/// </summary>
+internal sealed class ProcessCluster(string engine) : IAsyncDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly HttpClient _client = new() { Timeout = Quick.SafetyNet };
+    private readonly ChildServer?[] _servers = new ChildServer?[3];
+    private readonly int[] _ports = ChildServer.FreePorts(6);
+
+    /// <summary>The positions of the servers.</summary>
+    public static int[] All => [0, 1, 2];
+
+    /// <summary>The latest process of a server.</summary>
+    public ChildServer this[int server] => _servers[server]!;
+
+    /// <summary>Starts servers with further options, and waits until they serve. Their earlier processes are killed.</summary>
+    public Task StartAsync(int[] servers, params string[] options) => Task.WhenAll(servers.Select(async server =>
+    {
+        await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _servers[server] = ChildServer.Start(_folder.Path,
+        [
+            "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", FolderOf(server),
+            "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",
+            "--peers", string.Join(',', All.Select(peer => $"s{peer + 1}={AddressOf(peer)}")), .. ChildServer.Timings, .. options,
+        ]);
+        await this[server].Out.WaitForAsync("http://");
+    }));
+
+    /// <summary>Returns the Raft address of a server.</summary>
+    public string AddressOf(int server) => $"127.0.0.1:{_ports[3 + server]}";
+
+    /// <summary>Returns the data folder of a server.</summary>
+    public string FolderOf(int server) => Path.Combine(_folder.Path, $"s{server + 1}");
+
+    /// <summary>Stores autopilot's settings. They replace all earlier ones, so it is harmless if that happens twice.</summary>
+    public async Task ConfigureAsync(int through, int trailingLogs, bool removesDead = false)
+    {
+        JsonObject settings = new()
+        {
+            ["CleanupDeadServers"] = removesDead, ["LastContactThreshold"] = "2s", ["MaxTrailingLogs"] = trailingLogs,
+        };
+        Assert.Equal("true", (await AskLeaderAsync(through, "configuration", settings.ToJsonString())).Text);
+    }
+
+    /// <summary>Reads autopilot's settings.</summary>
+    public async Task<string> ConfigurationAsync(int through) => (await AskLeaderAsync(through, "configuration")).Text;
+
+    /// <summary>Waits until a server reports three healthy voters.</summary>
+    public Task<Health> HealthyAsync(int through) =>
+        HealthAsync(through, static health => health is { Status: HttpStatusCode.OK, Voters.Count: 3 });
+
+    /// <summary>Reads the health as often as autopilot computes it, until it meets a condition.</summary>
+    public async Task<Health> HealthAsync(int through, Func<Health, bool> isWished)
+    {
+        using PeriodicTimer states = new(Quick.StateInterval);
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        while (true)
+        {
+            (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
+            JsonNode body = JsonNode.Parse(text)!;
+            JsonArray servers = body["Servers"]?.AsArray() ?? [];
+            Dictionary<int, string> voters = servers.Where(static server => (bool)server!["Voter"]!).ToDictionary(
+                server => All.Single(one => AddressOf(one) == (string?)server!["Address"]), static server => $"{server!["ID"]}");
+            Health health = new(status, (int)body["FailureTolerance"]!, $"{body["Leader"]}", servers.Count, voters);
+            if (isWished(health))
+            {
+                return health;
+            }
+
+            await states.WaitForNextTickAsync(net.Token);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_servers.OfType<ChildServer>().Select(static server => server.DisposeAsync().AsTask()));
+        _client.Dispose();
+        _folder.Dispose();
+    }
+
+    // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
+    private async Task<(HttpStatusCode Status, string Text)> AskLeaderAsync(int through, string path, string? body = null)
+    {
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        while (true)
+        {
+            using HttpRequestMessage request = new(
+                body is null ? HttpMethod.Get : HttpMethod.Put,
+                $"http://127.0.0.1:{_ports[through]}/v1/operator/autopilot/{path}");
+            request.Content = body is null ? null : new StringContent(body);
+            using HttpResponseMessage reply = await _client.SendAsync(request, net.Token);
+            string text = await reply.Content.ReadAsStringAsync(net.Token);
+            if (!ChildServer.LacksLeader(text))
+            {
+                Assert.True(reply.StatusCode is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, text);
+                return (reply.StatusCode, text);
+            }
+        }
+    }
+
+    /// <summary>What autopilot reports, with the ids of the voters by their positions.</summary>
+    internal sealed record Health(
+        HttpStatusCode Status, int FailureTolerance, string Leader, int Servers, Dictionary<int, string> Voters)
+    {
+        /// <summary>The position of the leader.</summary>
+        public int Leading => Voters.Single(voter => voter.Value == Leader).Key;
+    }
+}

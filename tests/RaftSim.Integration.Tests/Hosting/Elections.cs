@@ -1,0 +1,30 @@
+using System.Collections.Concurrent;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Records the leaders of a cluster, for claims that must hold however often it elects one.</summary>
+internal sealed class Elections : IDisposable
+{
+    private readonly ConcurrentDictionary<Term, ServerId> _leaders = new();
+    private readonly IDisposable _subscription;
+
+    public Elections(LocalCluster cluster)
+    {
+        _subscription = cluster.Subscribe((server, _) => Note(server));
+        cluster.Servers.ToList().ForEach(Note);
+    }
+
+    /// <summary>The present leader if there is one, and all later ones, in the order of their terms.</summary>
+    public ServerId[] Leaders => [.. _leaders.ToArray().OrderBy(static pair => pair.Key).Select(static pair => pair.Value)];
+
+    public void Dispose() => _subscription.Dispose();
+
+    private void Note(LocalServer server)
+    {
+        if (server.Status is { Leader.IsNone: false } status)
+        {
+            _leaders[status.Term] = status.Leader;
+        }
+    }
+}
