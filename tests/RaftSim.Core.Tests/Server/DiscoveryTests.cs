@@ -46,9 +46,12 @@ public sealed class DiscoveryTests
             ToAddress.Value: "a9", Message.Body: Announcement { Intent: JoinIntent.Asks },
         });
 
-        rig.Sent.Clear();
-        rig.Now += rig.Self.Options.FailureTimeout * 3;
-        rig.Discovery.Tick(rig.Now);
+        for (MonoTime end = rig.Now + (rig.Self.Options.FailureTimeout * 3); rig.Now < end;)
+        {
+            rig.Sent.Clear();
+            rig.Now += rig.Self.Options.AnnounceInterval;
+            rig.Discovery.Tick(rig.Now);
+        }
 
         Assert.True(rig.Discovery.Joining.MayForm);
         Assert.Equal(["a2", "a3"], rig.Sent.Select(static sent => sent.ToAddress.Value));
