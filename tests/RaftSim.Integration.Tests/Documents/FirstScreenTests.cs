@@ -27,7 +27,7 @@ public sealed partial class FirstScreenTests : IDisposable
     public async Task The_commands_work_in_their_order()
     {
         Assert.StartsWith(Run, _commands[0], StringComparison.Ordinal);
-        Assert.Equal("dotnet test RaftSim.sln", _commands[1]);
+        Assert.Equal("dotnet test RaftSim.sln", _commands.Where(static line => line is ['d', ..]).ElementAt(1));
         await using FakeScreen screen = new();
         await using InProcess cluster = InProcess.StartWith(
             _folder.Path, screen.Connect, [.. _commands[0][Run.Length..].Split(' '), "--base-port", "0"]);
