@@ -164,7 +164,8 @@ public sealed class OperatorCommandTests : IDisposable
 
         using JsonDocument last = JsonDocument.Parse(output);
         JsonElement dead = last.RootElement.GetProperty("Servers").EnumerateArray()
-            .Single(server => !server.GetProperty("Healthy").GetBoolean());
+            .Single(server => server.GetProperty("Name").ValueEquals($"{others[1].Name}.global"));
+        Assert.False(dead.GetProperty("Healthy").GetBoolean());
         Assert.Equal(kept, dead.GetProperty("Outlook").GetString());
     }
 
