@@ -46,9 +46,15 @@ public static class CommandLine
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = null,
         };
+        return await ReportingAsync(terminal, () => parsed.InvokeAsync(invocation));
+    }
+
+    /// <summary>Runs a command, and turns its expected failures into one line and an exit code.</summary>
+    internal static async Task<int> ReportingAsync(Terminal terminal, Func<Task<int>> run)
+    {
         try
         {
-            return await parsed.InvokeAsync(invocation);
+            return await run();
         }
         catch (UsageException e) when (e.IsWhole)
         {
@@ -107,7 +113,15 @@ public static class CommandLine
 
     private static int Fail(Terminal terminal, string error, string prefix = "error: ")
     {
-        terminal.Error.WriteLine(prefix + LineOf(error));
+        try
+        {
+            terminal.Error.WriteLine(prefix + LineOf(error));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The exit code is all that is left.
+        }
+
         return 1;
     }
 }

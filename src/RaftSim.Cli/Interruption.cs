@@ -7,13 +7,8 @@ namespace RaftSim.Cli;
 /// Ctrl+C or SIGTERM ends the process at once, as if it were not caught. Servers also take SIGHUP as a request to read their
 /// files again.
 /// </summary>
-public sealed partial class Interruption : IDisposable
+public sealed class Interruption : IDisposable
 {
-    // From signal.h, the same on Linux and macOS.
-    private const int HangUpSignal = 1;
-    private const nint DefaultHandler = 0;
-    private const nint IgnoringHandler = 1;
-
     // Never disposed: a signal or the watch may cancel it while the process ends.
     private readonly CancellationTokenSource _source = new();
     private readonly List<PosixSignalRegistration> _registrations = [];
@@ -29,7 +24,7 @@ public sealed partial class Interruption : IDisposable
             _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt));
 
             // After nohup the signal is ignored, and the runtime would leave it so. Then the terminal does not matter.
-            if (_reload is not null && SetHandler(HangUpSignal, DefaultHandler) != IgnoringHandler)
+            if (_reload is not null && !Signals.Reset(Signals.HangUp))
             {
                 _terminal = new(TerminalWatch.CountTies, _source.Cancel, TimeProvider.System);
             }
@@ -52,7 +47,11 @@ public sealed partial class Interruption : IDisposable
     {
         // Windows has this signal only for a console that is closed.
         _reload = OperatingSystem.IsWindows() ? null : reload;
-        return Catch();
+        CancellationToken interrupted = Catch();
+
+        // Operators and tools send these to servers, and Nomad survives them.
+        _registrations.AddRange(Signals.Foreign.Select(static signal => Signals.Catch(signal, static () => { })));
+        return interrupted;
     }
 
     private void Interrupt(PosixSignalContext context)
@@ -74,7 +73,4 @@ public sealed partial class Interruption : IDisposable
             _reload();
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "signal")]
-    private static partial nint SetHandler(int signal, nint handler);
 }

@@ -7,6 +7,11 @@ namespace RaftSim.Cli;
 /// <summary>Resolves the files and folders that options name, relative to the current folder.</summary>
 internal static class OptionFile
 {
+    /// <summary>Returns a full path. Throws <see cref="UsageException"/> if that needs a folder that was deleted.</summary>
+    public static string PathOf(string file, string folder) => folder.Length > 0 || Path.IsPathFullyQualified(file)
+        ? Path.GetFullPath(Path.Combine(folder, file))
+        : throw new UsageException($"\"{file}\": must be a full path, because the current folder was deleted");
+
     /// <summary>
     /// Uses a path. Turns an error into one line with the option, the name as it was given, and the cause.
     /// </summary>
@@ -15,7 +20,7 @@ internal static class OptionFile
     {
         try
         {
-            return use(Path.GetFullPath(file, folder));
+            return use(PathOf(file, folder));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
             or JsonException or CryptographicException)

@@ -11,5 +11,6 @@ if (args is ["what-if", ..])
     WarmUp.Begin();
 }
 
+Signals.ResetInherited();
 using Interruption interruption = new();
 return await CommandLine.RunAsync(args, Terminal.OfProcess(interruption));

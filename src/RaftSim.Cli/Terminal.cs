@@ -24,7 +24,7 @@ public sealed record Terminal
     public string? Variable(string name) =>
         Environment.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
 
-    /// <summary>The current folder.</summary>
+    /// <summary>The current folder; empty if it was deleted.</summary>
     public required string Folder { get; init; }
 
     /// <summary>
@@ -88,7 +88,7 @@ public sealed record Terminal
             Error = Console.IsErrorRedirected ? Plain(Console.OpenStandardError()) : Console.Error,
             In = Console.IsInputRedirected ? new StreamReader(Console.OpenStandardInput()) : Console.In,
             Environment = ProcessRestart.Variables(),
-            Folder = Directory.GetCurrentDirectory(),
+            Folder = CurrentFolder(),
             CatchInterruption = interruption.Catch,
             CatchAndReload = interruption.CatchAndReload,
             Restart = ProcessRestart.Run,
@@ -98,6 +98,18 @@ public sealed record Terminal
                 ? null
                 : AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error) }),
         };
+    }
+
+    private static string CurrentFolder()
+    {
+        try
+        {
+            return Directory.GetCurrentDirectory();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
     }
 
     // The console uses the encoding of the locale, but files and programs get UTF-8, which JSON requires. Their lines end alike

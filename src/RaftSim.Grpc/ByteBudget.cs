@@ -2,7 +2,8 @@ namespace RaftSim.Grpc;
 
 /// <summary>Counts the memory that all calls of a web server hold for one purpose. Thread-safe.</summary>
 /// <param name="bytesMax">The limit.</param>
-internal sealed class ByteBudget(long bytesMax)
+/// <param name="whole">The budget of which this one is a share.</param>
+internal sealed class ByteBudget(long bytesMax, ByteBudget? whole = null)
 {
     private long _held;
 
@@ -12,12 +13,12 @@ internal sealed class ByteBudget(long bytesMax)
     /// <summary>Holds bytes; false if they do not fit.</summary>
     public bool TryTake(long bytes)
     {
-        if (bytes == 0 || Interlocked.Add(ref _held, bytes) <= bytesMax)
+        if (bytes == 0 || (Interlocked.Add(ref _held, bytes) <= bytesMax && whole?.TryTake(bytes) != false))
         {
             return true;
         }
 
-        Return(bytes);
+        Interlocked.Add(ref _held, -bytes);
         return false;
     }
 
@@ -27,6 +28,10 @@ internal sealed class ByteBudget(long bytesMax)
         if (bytes != 0)
         {
             Interlocked.Add(ref _held, -bytes);
+            whole?.Return(bytes);
         }
     }
+
+    /// <summary>Creates a share that may hold half of this budget.</summary>
+    public ByteBudget Half() => new(bytesMax / 2, this);
 }

@@ -29,6 +29,9 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <inheritdoc/>
     public PipeReader Reader => this;
 
+    /// <summary>The limits for the sender of the call.</summary>
+    public CallMemory Memory => memory;
+
     /// <summary>What <see cref="TryHoldReply"/> has counted.</summary>
     public long ReplyBytes { get; private set; }
 

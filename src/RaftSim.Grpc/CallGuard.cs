@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -13,7 +14,8 @@ namespace RaftSim.Grpc;
 
 /// <summary>
 /// Admits or refuses a call by its headers, before gRPC reads a message. It applies the access control of the operator API:
-/// queries need <c>operator:read</c>, everything else <c>operator:write</c>.
+/// queries need <c>operator:read</c>, everything else <c>operator:write</c>. With
+/// <see cref="IStateMachine.HasOwnAccessRules"/>, every call needs a management token.
 /// </summary>
 /// <param name="options">The settings of the operator API.</param>
 /// <param name="memory">Limits the memory of all calls.</param>
@@ -27,8 +29,31 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     private readonly TimeSpan _pauseMax =
         options.Value.Limits.RequestTimeout.ToTimeSpan();
 
-    /// <summary>Returns the rights of a call's sender.</summary>
-    public ValueTask<AccessRights> RightsOfAsync(HttpContext context, IOperator server) => _access.RightsOfAsync(context, server);
+    // The shares of client tokens. A token's entry goes with the token.
+    private readonly ConditionalWeakTable<StoredToken, CallMemory> _shares = [];
+
+    // A server that is known to have a state machine without rules of its own.
+    private volatile IOperator? _unruled;
+
+    /// <summary>Returns the rights that a call's sender has here.</summary>
+    public async ValueTask<AccessRights> RightsOfAsync(
+        HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead)
+    {
+        AccessRights rights = await _access.RightsOfAsync(context, server, needed).ConfigureAwait(false);
+        if (rights.HasFlag(AccessRights.Management) || !rights.HasFlag(needed) || ReferenceEquals(_unruled, server))
+        {
+            return rights;
+        }
+
+        ServerReply agent = await server.RequestAsync(new GetAgentRequest(), context.RequestAborted).ConfigureAwait(false);
+        if (agent is AgentReply { Setup: null or { HasOwnAccessRules: false } })
+        {
+            _unruled = server;
+            return rights;
+        }
+
+        return agent is AgentReply ? AccessRights.Valid : AccessRights.NotKnown;
+    }
 
     /// <summary>Returns the reply to a request that its sender may not make; <see langword="null"/> if it may continue.</summary>
     public static ErrorReply? Denial(ServerRequest request, AccessRights rights) =>
@@ -49,25 +74,22 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         IHeaderDictionary headers = context.Request.Headers;
         long bytes = CallMemory.CallBytes
             + headers.Sum(static header => sizeof(char) * (header.Key.Length + header.Value.Sum(static value => value!.Length)));
-        if (!memory.Calls.TryTake(bytes))
-        {
-            Refuse(context.Response, CallMemory.Full);
-            return;
-        }
-
+        CallMemory? holder = null;
         try
         {
             IOperator server = context.RequestServices.GetRequiredService<IOperator>();
-            AccessRights rights = await _access.RightsOfAsync(context, server, needed).ConfigureAwait(false);
-            if (AccessControl.Denial(rights, needed) is { } denial)
+            AccessRights rights = await RightsOfAsync(context, server, needed).ConfigureAwait(false);
+            CallMemory share = rights.HasFlag(AccessRights.Management) ? memory : ShareOf(context, server);
+            if ((AccessControl.Denial(rights, needed) ?? (share.Calls.TryTake(bytes) ? null : CallMemory.Full)) is { } refusal)
             {
-                LogDenial(context, denial);
-                Refuse(context.Response, denial);
+                LogDenial(context, refusal);
+                Refuse(context.Response, refusal);
                 return;
             }
 
+            holder = share;
             bool isCompressed = headers["grpc-encoding"].ToString() is not ("" or "identity");
-            using CallBody body = new(context.Request.BodyReader, memory, isCompressed, _pauseMax);
+            using CallBody body = new(context.Request.BodyReader, share, isCompressed, _pauseMax);
             context.Features.Set<IRequestBodyPipeFeature>(body);
             context.Features.Set(body);
             await grpc(context).ConfigureAwait(false);
@@ -83,9 +105,14 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         }
         finally
         {
-            memory.Calls.Return(bytes);
+            holder?.Calls.Return(bytes);
         }
     }
+
+    private CallMemory ShareOf(HttpContext context, IOperator server) =>
+        _access.Identify(context, _access.CopyOf(server).Latest.Known).Token is { What: var token }
+            ? _shares.GetValue(token, _ => memory.Share())
+            : memory;
 
     // A reply that consists of its status. Source: "gRPC over HTTP2", Trailers-Only.
     private static void Refuse(HttpResponse response, ErrorReply error)

@@ -13,9 +13,8 @@ namespace RaftSim.Grpc;
 /// <summary>Answers the calls that <see cref="CallGuard"/> has admitted.</summary>
 /// <param name="server">The server to query.</param>
 /// <param name="guard">Determines the rights of a call's sender.</param>
-/// <param name="memory">Limits the memory of all calls.</param>
 /// <param name="host">Reports when the web server stops.</param>
-internal sealed class StateMachineService(IOperator server, CallGuard guard, CallMemory memory, IHostApplicationLifetime host)
+internal sealed class StateMachineService(IOperator server, CallGuard guard, IHostApplicationLifetime host)
 {
     public Task<ApplyReply> ApplyAsync(ApplyRequest request, ServerCallContext context) =>
         AskAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
@@ -24,7 +23,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         AskAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
 
     public Task<Protocol.WatchReply> WatchAsync(Protocol.WatchRequest request, ServerCallContext context) =>
-        WaitAsync(new Server.WatchRequest(new(request.After)), WaitMap.ToMessage, context);
+        WaitAsync(new Server.WatchRequest(new(request.After)) { NeedsLeader = true }, WaitMap.ToMessage, context);
 
     public Task<WaitForIndexReply> WaitForIndexAsync(Protocol.WaitForIndexRequest request, ServerCallContext context) =>
         WaitAsync(
@@ -49,6 +48,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, Cal
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using CancellationTokenSource reading =
             CancellationTokenSource.CreateLinkedTokenSource(ending.Token, host.ApplicationStopping);
+        CallMemory memory = context.GetHttpContext().Features.GetRequiredFeature<CallBody>().Memory;
         PipelineCall call = new(server, replies, memory, ending);
         try
         {

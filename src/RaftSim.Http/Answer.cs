@@ -6,7 +6,9 @@ namespace RaftSim.Http;
 /// <summary>The complete reply of an endpoint before it is written.</summary>
 internal readonly record struct Answer(int Status, string? ContentType, ReadOnlyMemory<byte> Body) : IResult
 {
-    private const string JsonType = "application/json";
+    /// <summary>The content type of JSON.</summary>
+    public const string JsonType = "application/json";
+
     private const string TextType = "text/plain; charset=utf-8";
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 

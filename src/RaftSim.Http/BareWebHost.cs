@@ -24,6 +24,9 @@ internal static class BareWebHost
     // Enough for the callers of one process, which share a connection.
     private const int StreamsMax = 1_024;
 
+    // Connections beyond the limit, which have been accepted and wait for the place of an idle one.
+    private const int ArrivingMax = 64;
+
     // The minimum data rate does not apply during this time, because the first packets of a body or a reply may be slow.
     private static readonly TimeSpan _rateGracePeriod = TimeSpan.FromSeconds(5);
 
@@ -41,6 +44,8 @@ internal static class BareWebHost
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton<IHostLifetime, CallerLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = _shutdownTimeout);
+        builder.Services.AddSingleton(services => PlacesOf(services, isGrpc: protocols is HttpProtocols.Http2));
+        builder.Services.AddSingleton<IStartupFilter>(static services => services.GetRequiredService<ConnectionPlaces>());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
@@ -59,6 +64,7 @@ internal static class BareWebHost
                     listen.Protocols = chosen;
                 }
 
+                listen.Use(kestrel.ApplicationServices.GetRequiredService<ConnectionPlaces>().Admit);
                 listen.CloseAfter(limits.RequestTimeout.ToTimeSpan());
                 security.Apply(listen, limits.RequestTimeout.ToTimeSpan());
             });
@@ -69,6 +75,19 @@ internal static class BareWebHost
         builder.Logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.Connections", LogLevel.Error);
         return builder;
     }
+
+    // The calls of gRPC are limited by their memory instead of their number.
+    private static ConnectionPlaces PlacesOf(IServiceProvider services, bool isGrpc)
+    {
+        HttpLimits limits = services.GetRequiredService<IOptions<OperatorApiOptions>>().Value.Limits;
+        int sockets = SocketsMax(limits);
+        int places = Math.Min(limits.ConnectionsMax, sockets - Math.Min(ArrivingMax, sockets / 4));
+        ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(OperatorWebHost));
+        return new(places, isGrpc ? int.MaxValue : places, logger);
+    }
+
+    private static int SocketsMax(HttpLimits limits) =>
+        OpenFiles.ConnectionsMax(int.CreateSaturating((long)limits.ConnectionsMax + ArrivingMax));
 
     private static List<string> Missing(OperatorApiOptions options, TlsCertificates? certificates)
     {
@@ -89,7 +108,7 @@ internal static class BareWebHost
     private static void Apply(HttpLimits limits, KestrelServerLimits kestrel)
     {
         MinDataRate? rate = limits.BytesPerSecondMin > 0 ? new(limits.BytesPerSecondMin, _rateGracePeriod) : null;
-        kestrel.MaxConcurrentConnections = OpenFiles.ConnectionsMax(limits.ConnectionsMax);
+        kestrel.MaxConcurrentConnections = SocketsMax(limits);
         kestrel.MaxRequestHeadersTotalSize = limits.HeaderBytesMax;
         kestrel.RequestHeadersTimeout = limits.RequestTimeout.ToTimeSpan();
         kestrel.KeepAliveTimeout = limits.IdleTimeout.ToTimeSpan();

@@ -17,10 +17,14 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
+    /// <summary>Returns a span that lies within some memory, as memory.</summary>
+    public static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> whole, ReadOnlySpan<byte> part) =>
+        whole.Span.Overlaps(part, out int start) ? whole.Slice(start, part.Length) : default;
+
     /// <summary>Finds the first JSON value. Returns the error reply, or <see langword="null"/> on success.</summary>
     /// <param name="json">The value.</param>
     /// <param name="errorPrefix">What comes before the text of a syntax error.</param>
-    public Answer? FindJson(out ReadOnlySpan<byte> json, string errorPrefix = "")
+    public Answer? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
     {
         json = default;
         if (Fault is { } fault)
@@ -33,9 +37,9 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
             return Answer.Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes");
         }
 
-        return GoJsonSyntax.TryFindValue(Bytes.Span, out json, out string error)
-            ? null
-            : Answer.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
+        bool isFound = GoJsonSyntax.TryFindValue(Bytes.Span, out ReadOnlySpan<byte> value, out string error);
+        json = PartOf(Bytes, value);
+        return isFound ? null : Answer.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
     }
 
     /// <summary>Creates the reply to an autopilot configuration that could not be decoded.</summary>

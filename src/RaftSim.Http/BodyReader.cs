@@ -17,8 +17,8 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
     private long _largeBytes;
 
     /// <summary>
-    /// Reads a body up to its limit and passes it to the decoder, which must not use the body's memory after it
-    /// returns.
+    /// Reads a body up to its limit and passes it to the decoder. The body no longer counts towards the shared limit after
+    /// that, so nothing may keep it for long.
     /// </summary>
     /// <typeparam name="T">The type of the decoded value.</typeparam>
     public async Task<T> ReadAsync<T>(HttpContext context, Func<Body, T> decode)
@@ -54,7 +54,8 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         bool isWhole = false;
         while (!isWhole && bytes.Length <= limits.BodyBytesMax)
         {
-            ReadResult read = await body.ReadAsync(context.RequestAborted).ConfigureAwait(false);
+            ReadResult read = await ConnectionPlaces.ReceiveAsync(context, body.ReadAsync(context.RequestAborted))
+                .ConfigureAwait(false);
             long before = bytes.Length;
             foreach (ReadOnlyMemory<byte> piece in read.Buffer)
             {

@@ -15,6 +15,7 @@ internal static class ErrorText
     {
         string text = error.Kind switch
         {
+            ServerErrorKind.NoLeader when error.Reason == ReasonCode.Silent => $"the query timed out: {error.Text}",
             ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => "No cluster leader",
             ServerErrorKind.NotReady => "Not ready to serve consistent reads",
 

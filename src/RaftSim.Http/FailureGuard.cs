@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -14,6 +15,11 @@ internal static partial class FailureGuard
         try
         {
             await handler(context).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is ConnectionAbortedException or { InnerException: ConnectionAbortedException })
+        {
+            // This server has closed the connection. Its reads fail before the web server cancels the request.
+            context.Abort();
         }
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {

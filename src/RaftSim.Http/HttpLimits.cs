@@ -9,10 +9,10 @@ namespace RaftSim.Http;
 public sealed class HttpLimits
 {
     /// <summary>
-    /// The maximum number of simultaneous connections; any further one is closed without a reply. The limit is lower if
-    /// the process may open only a few files. Default: 1024.
+    /// The maximum number of simultaneous connections; a further one replaces an old one that waits for its caller. Waiting reads
+    /// may use seven eighths of them. The limit is lower if the process may open only a few files. Default: 1024.
     /// </summary>
-    [Description("Maximum number of connections; further ones are closed. Reduced if the process has a low limit of open files")]
+    [Description("Maximum number of connections; a further one replaces an idle one. Reduced if the limit of open files is low")]
     public int ConnectionsMax { get; set; } = 1_024;
 
     /// <summary>The maximum size of a request's header lines in bytes. At least 1 KiB; default: 32 KiB.</summary>

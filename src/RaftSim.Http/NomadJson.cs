@@ -42,6 +42,29 @@ internal sealed class NomadJson
         return json._output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Returns an ordinary reply that is an array, in pieces. Each one is valid until the next is asked for.</summary>
+    public static async IAsyncEnumerable<ReadOnlyMemory<byte>> ArrayAsync(
+        bool pretty, IAsyncEnumerable<IEnumerable<JsonNode>> parts)
+    {
+        NomadJson json = new(pretty, escapeHtml: false);
+        json.BeginArray();
+        await foreach (IEnumerable<JsonNode> part in parts.ConfigureAwait(false))
+        {
+            foreach (JsonNode item in part)
+            {
+                json.Element();
+                json.Value(item);
+            }
+
+            yield return json._output.WrittenMemory;
+            json._output.ResetWrittenCount();
+        }
+
+        json.EndArray();
+        json.Put(pretty ? "\n"u8 : []);
+        yield return json._output.WrittenMemory;
+    }
+
     /// <summary>Returns the compact text of a type with its own encoder, for <see cref="Pasted"/>.</summary>
     public static byte[] Compact(Action<NomadJson> write)
     {

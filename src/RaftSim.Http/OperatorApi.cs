@@ -179,7 +179,8 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
             cas = index;
         }
 
-        return await AskAsync(request, new SetAutopilotConfigRequest(config, cas), (SetAutopilotConfigReply reply) =>
+        SetAutopilotConfigRequest set = new(config, cas) { IsCasShifted = cas > 0 };
+        return await AskAsync(request, set, (SetAutopilotConfigReply reply) =>
             Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
     }
 

@@ -13,37 +13,35 @@ namespace RaftSim.Http;
 /// </summary>
 public sealed class RequestFields
 {
-    private readonly Dictionary<string, byte[]> _values = new(StringComparer.OrdinalIgnoreCase);
+    // Members are looked up when they are asked for, so that those which no handler knows cost no memory.
+    private readonly ReadOnlyMemory<byte> _json;
     private readonly string _type;
 
-    /// <summary>Reads a valid JSON value.</summary>
+    /// <summary>Reads a valid JSON value, which must not change afterwards.</summary>
     /// <param name="json">The value.</param>
     /// <param name="type">The name of Nomad's type, for errors.</param>
-    internal RequestFields(ReadOnlySpan<byte> json, string type)
+    internal RequestFields(ReadOnlyMemory<byte> json, string type)
     {
         _type = type;
-        if (GoJsonWalk.KindOf(json) is not ("object" or "null"))
+        _json = GoJsonWalk.KindOf(json.Span) switch
         {
-            throw new FormatException($"json: cannot unmarshal {GoJsonWalk.KindOf(json)} into Go value of type structs.{type}");
-        }
-
-        for (GoJsonWalk members = new(json); GoJsonWalk.KindOf(json) is "object" && members.MoveNext();)
-        {
-            _values[members.Name] = members.Value.ToArray();
-        }
+            "object" => json,
+            "null" => "{}"u8.ToArray(),
+            var kind => throw new FormatException($"json: cannot unmarshal {kind} into Go value of type structs.{type}"),
+        };
     }
 
     /// <summary>Returns the kind of a member's value: null, string, number, bool, array or object.</summary>
-    internal string KindOf(string name) => GoJsonWalk.KindOf(_values.GetValueOrDefault(name));
+    internal string KindOf(string name) => GoJsonWalk.KindOf(ValueOf(name).Span);
 
     /// <summary>Returns a string.</summary>
-    public string Text(string name) => TextOf(_values.GetValueOrDefault(name), name);
+    public string Text(string name) => TextOf(ValueOf(name).Span, name);
 
     /// <summary>Returns a number as it was written.</summary>
-    public string Number(string name) => Encoding.UTF8.GetString(Find(name, "number", "float64") ?? [(byte)'0']);
+    public string Number(string name) => Find(name, "number", "float64") is { } json ? Encoding.UTF8.GetString(json.Span) : "0";
 
     /// <summary>Returns a truth value.</summary>
-    public bool Flag(string name) => Find(name, "bool", "bool") is [(byte)'t', ..];
+    public bool Flag(string name) => Find(name, "bool", "bool") is { Span: [(byte)'t', ..] };
 
     /// <summary>Returns a duration, which is a text such as <c>1m30s</c> or a number of nanoseconds.</summary>
     public Duration Span(string name)
@@ -55,7 +53,12 @@ public sealed class RequestFields
     }
 
     /// <summary>Returns an object of strings, whose keys keep their case, or <see langword="null"/> if it is missing.</summary>
-    public IReadOnlyDictionary<string, string>? Map(string name)
+    public IReadOnlyDictionary<string, string>? Map(string name) => Map(name, int.MaxValue);
+
+    /// <summary>Does the same, but stops reading a map that is too large. The caller must then refuse it.</summary>
+    /// <param name="name">The name of the member.</param>
+    /// <param name="keyBytesMax">The result ends with the first key that takes all keys together beyond this size.</param>
+    public IReadOnlyDictionary<string, string>? Map(string name, int keyBytesMax)
     {
         if (Find(name, "object", "map[string]string") is not { } json)
         {
@@ -63,9 +66,12 @@ public sealed class RequestFields
         }
 
         Dictionary<string, string> map = new(StringComparer.Ordinal);
-        for (GoJsonWalk members = new(json); members.MoveNext();)
+        long keyBytes = 0;
+        for (GoJsonWalk members = new(json.Span); keyBytes <= keyBytesMax && members.MoveNext();)
         {
-            map[WellFormed(members.Name)] = WellFormed(TextOf(members.Value.ToArray(), name));
+            string key = WellFormed(members.Name);
+            keyBytes += map.ContainsKey(key) ? 0 : Encoding.UTF8.GetByteCount(key);
+            map[key] = WellFormed(TextOf(members.Value, name));
         }
 
         return map;
@@ -82,7 +88,7 @@ public sealed class RequestFields
     {
         try
         {
-            using JsonDocument list = JsonDocument.Parse(Find(name, "array", goType) ?? [.. "[]"u8]);
+            using JsonDocument list = JsonDocument.Parse(Find(name, "array", goType) ?? "[]"u8.ToArray());
             return [.. list.RootElement.EnumerateArray().Select(static one => JsonMarshal.GetRawUtf8Value(one).ToArray())];
         }
         catch (JsonException)
@@ -99,17 +105,32 @@ public sealed class RequestFields
             : number + "ns";
 
     // Half of a surrogate pair becomes U+FFFD, so keys that differ here also differ in UTF-8.
-    private static string WellFormed(string text) => Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
+    private static string WellFormed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
+        ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text))
+        : text;
 
-    private string TextOf(byte[]? json, string name) =>
-        Checked(json, name, "string", "string") is { } quoted ? GoJsonWalk.Unquote(quoted) : "";
-
-    private byte[]? Find(string name, string kind, string goType) => Checked(_values.GetValueOrDefault(name), name, kind, goType);
-
-    private byte[]? Checked(byte[]? json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
+    // The last member with a name counts.
+    private ReadOnlyMemory<byte> ValueOf(string name)
     {
-        "null" => null,
-        var found => string.Equals(found, kind, StringComparison.Ordinal) ? json : throw Wrong(found, name, goType),
+        ReadOnlyMemory<byte> value = default;
+        for (GoJsonWalk members = new(_json.Span); members.MoveNext();)
+        {
+            value = members.IsNamed(name) ? Body.PartOf(_json, members.Value) : value;
+        }
+
+        return value;
+    }
+
+    private string TextOf(ReadOnlySpan<byte> json, string name) =>
+        IsGiven(json, name, "string", "string") ? GoJsonWalk.Unquote(json) : "";
+
+    private ReadOnlyMemory<byte>? Find(string name, string kind, string goType) =>
+        ValueOf(name) is var json && IsGiven(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
+
+    private bool IsGiven(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
+    {
+        "null" => false,
+        var found => string.Equals(found, kind, StringComparison.Ordinal) ? true : throw Wrong(found, name, goType),
     };
 
     private FormatException Wrong(string found, string name, string goType) =>

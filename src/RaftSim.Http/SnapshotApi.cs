@@ -18,6 +18,11 @@ internal sealed class SnapshotApi(ApiCalls calls)
     private const string DigestPrefix = "sha-256=";
     private const int PieceBytes = 256 << 10;
 
+    // A cluster carries out only one restore at a time. Each that arrives needs a file, and memory to be checked.
+    private const int RestoresMax = 4;
+
+    private int _restores;
+
     /// <summary>Adds the paths, with the rights that they need.</summary>
     public void MapTo(RouteGroupBuilder group) =>
         group.Serve("/v1/operator/snapshot", SnapshotAsync, AccessRights.SnapshotSave, AccessRights.Management);
@@ -70,15 +75,21 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
     }
 
-    private static async Task<Answer> RestoreAsync(ApiRequest request)
+    private async Task<Answer> RestoreAsync(ApiRequest request)
     {
         if (Refusal(request) is { } refusal)
         {
             return refusal;
         }
 
-        // The web server's own limit is meant for requests that are kept in memory.
         HttpContext context = request.Context;
+        context.Response.OnCompleted(() => Task.FromResult(Interlocked.Decrement(ref _restores)));
+        if (Interlocked.Increment(ref _restores) > RestoresMax)
+        {
+            return NotRestored($"{RestoresMax} other archives are being restored through this server");
+        }
+
+        // The web server's own limit is meant for requests that are kept in memory.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bound)
         {
             bound.MaxRequestBodySize = null;

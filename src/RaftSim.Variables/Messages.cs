@@ -76,7 +76,19 @@ internal sealed record ReadVariable(string Path) : VariableQuery;
 /// <param name="Prefix">What the paths start with.</param>
 /// <param name="From">The lowest path.</param>
 /// <param name="Limit">The maximum number of variables.</param>
-internal sealed record ListVariables(string Prefix, string From = "", int Limit = int.MaxValue) : VariableQuery;
+/// <param name="Skip">The number of variables to leave out first.</param>
+/// <param name="Rules">Which paths count; <see langword="null"/> for all.</param>
+internal sealed record ListVariables(
+    string Prefix,
+    string From = "",
+    int Limit = int.MaxValue,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Skip = 0,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] ListRule[]? Rules = null) : VariableQuery;
+
+/// <summary>Shows or hides paths in a list. The first rule that matches a path decides, and without one it is hidden.</summary>
+/// <param name="Pattern">The paths. A <c>*</c> matches any text.</param>
+/// <param name="IsShown">Whether they are shown.</param>
+internal sealed record ListRule(string Pattern, bool IsShown);
 
 /// <summary>The answer to a query.</summary>
 /// <param name="Variables">The variables that were found.</param>

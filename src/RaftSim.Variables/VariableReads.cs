@@ -13,6 +13,10 @@ internal static class VariableReads
     // A next_token is the namespace and the path of the next page's first variable.
     private const string TokenStart = Default + ".";
 
+    // Any number of lists of the first length are answered at a time. Longer ones take turns, and are read in parts.
+    private const int ShortMax = 100;
+    private const int PartMax = 1_000;
+
     /// <summary><c>GET /v1/var/PATH</c>.</summary>
     public static Task<IResult> ReadAsync(ApiCall call)
     {
@@ -60,22 +64,49 @@ internal static class VariableReads
     {
         int perPage = int.TryParse(call.Parameter("per_page"), CultureInfo.InvariantCulture, out int given) ? given : 0;
         int size = perPage == 0 ? int.MaxValue : Math.Max(perPage, 0);
-
-        // The state machine knows no rights. If it returns too few that the caller may list, a longer list replaces its answer,
-        // so that a page always shows one moment.
-        for (long limit = size + 1L; ; limit *= 8)
+        ListRule[]? rules = caller.IsManagement
+            ? null
+            : [.. caller.RulesFor(PathCapabilities.List, Default).Select(static one => new ListRule(one.Pattern, one.IsAllowed))];
+        ListVariables query = new(prefix, from ?? "", from is null ? 0 : Math.Min(size, ShortMax) + 1, Rules: rules);
+        FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
+        if (size > ShortMax && found.Variables.Count > ShortMax)
         {
-            ListVariables query = new(prefix, from ?? "", from is null ? 0 : int.CreateSaturating(limit));
-            FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
-            Variable[] listed = [.. found.Variables.Where(variable => caller.May(PathCapabilities.List, Default, variable.Path))];
-            if (listed.Length > size || found.Variables.Count < limit)
-            {
-                call.Context.Response.Headers["X-Nomad-NextToken"] = listed.Length > size ? TokenStart + listed[size].Path : null;
-                JsonArray page = [.. listed.Take(size).Select(variable => ShownTo(caller, variable))];
-                return (call.Json(page), new LogIndex(found.Index));
-            }
+            return (call.JsonInParts(PartsAsync(call, caller, query, size)), new LogIndex(found.Index));
         }
+
+        SetNext(call, found.Variables.ElementAtOrDefault(size));
+        JsonArray page = [.. found.Variables.Take(size).Select(variable => ShownTo(caller, variable))];
+        return (call.Json(page), new LogIndex(found.Index));
     }
+
+    // Each part shows one moment. The header has the index of the first, so a caller that waits from there misses no change.
+    private static async IAsyncEnumerable<IEnumerable<JsonNode>> PartsAsync(
+        ApiCall call, ApiCaller caller, ListVariables query, int size)
+    {
+        int length = Math.Min(size, PartMax);
+        FoundVariables found = await QueryAsync(call, query = query with { Limit = length + 1 }).ConfigureAwait(false);
+        Variable? end = size is > PartMax and < int.MaxValue && found.Variables.Count > length
+            ? (await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false))
+                .Variables.ElementAtOrDefault(0)
+            : found.Variables.ElementAtOrDefault(size);
+        call.SetIndex(new(found.Index));
+        SetNext(call, end);
+        while (true)
+        {
+            yield return found.Variables.Take(length).TakeWhile(IsOnPage).Select(variable => ShownTo(caller, variable));
+            if (found.Variables.ElementAtOrDefault(length) is not { } next || !IsOnPage(next))
+            {
+                yield break;
+            }
+
+            found = await QueryAsync(call, query with { From = next.Path }).ConfigureAwait(false);
+        }
+
+        bool IsOnPage(Variable variable) => end is null || string.CompareOrdinal(variable.Path, end.Path) < 0;
+    }
+
+    private static void SetNext(ApiCall call, Variable? next) =>
+        call.Context.Response.Headers["X-Nomad-NextToken"] = next is null ? null : TokenStart + next.Path;
 
     private static JsonObject ShownTo(ApiCaller caller, Variable variable) =>
         JsonOf(caller.IsManagement ? variable : variable with { Lock = null });

@@ -5,9 +5,11 @@ namespace RaftSim.Variables;
 /// <summary>Nomad's limits for variables, with the texts that its clients know. No text contains a value.</summary>
 internal static class VariableRules
 {
+    /// <summary>The most bytes of a variable's keys and values together.</summary>
+    public const int ItemBytesMax = 64 << 10;
+
     private const int PathLengthMax = 128;
     private const int LockIdLengthMax = 1_024;
-    private const int ItemBytesMax = 64 << 10;
 
     /// <summary>Returns the terms of a lock whose caller names no times.</summary>
     public static LockTerms DefaultTerms(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));

@@ -21,6 +21,10 @@ public sealed class VariableStore : IStateMachine
     // Earlier releases of raftsim had no state machine.
     bool IStateMachine.IsAddedLater => true;
 
+    bool IStateMachine.HasOwnAccessRules => true;
+
+    bool IStateMachine.CanAbandonQueries => true;
+
     TimeSpan? IStateMachine.WakeAt => _table.Locked.Min?.Lock!.EndsAt();
 
     void IStateMachine.ValidateCommand(ReadOnlyMemory<byte> command)
@@ -61,7 +65,9 @@ public sealed class VariableStore : IStateMachine
     private static FoundVariables Find(VariableTable table, VariableQuery query) => query switch
     {
         ReadVariable read => new(table.Find(read.Path) is { } variable ? [variable] : [], table.Index),
-        ListVariables list => new([.. table.List(list.Prefix, list.From).Take(list.Limit).Select(WithoutItems)], table.Index),
+        ListVariables list => new(
+            [.. table.List(list.Prefix, list.From, list.Rules).Skip(list.Skip).Take(list.Limit).Select(WithoutItems)],
+            table.Index),
         _ => throw new FormatException("the query is unknown"),
     };
 

@@ -22,13 +22,22 @@ internal sealed record VariableTable(
     /// <summary>Returns the variable with this path, if there is one.</summary>
     public Variable? Find(string path) => All.TryGetValue(Variable.Named(path), out Variable found) ? found : null;
 
-    /// <summary>Returns the variables whose paths start with a prefix, from a path on. It visits no others.</summary>
-    public IEnumerable<Variable> List(string prefix, string from)
+    /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
+    public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null)
     {
-        int place = All.IndexOf(Variable.Named(string.CompareOrdinal(from, prefix) > 0 ? from : prefix));
-        int first = place < 0 ? ~place : place;
-        return Enumerable.Range(first, All.Count - first).Select(i => All[i])
-            .TakeWhile(variable => variable.Path.StartsWith(prefix, StringComparison.Ordinal));
+        ListFilter filter = new(rules);
+        int place = PlaceOf(string.CompareOrdinal(from, prefix) > 0 ? from : prefix);
+        while (place < All.Count && All[place++] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal))
+        {
+            if (filter.Shows(variable.Path))
+            {
+                yield return variable;
+            }
+            else if (filter.NextAfter(variable.Path) is var next && !ReferenceEquals(next, variable.Path))
+            {
+                place = next is null ? All.Count : PlaceOf(next);
+            }
+        }
     }
 
     /// <summary>Returns the table in which a path has another variable, or none.</summary>
@@ -44,6 +53,8 @@ internal sealed record VariableTable(
             Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
         };
     }
+
+    private int PlaceOf(string path) => All.IndexOf(Variable.Named(path)) is var place && place < 0 ? ~place : place;
 
     private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
 

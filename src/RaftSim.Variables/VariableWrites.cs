@@ -26,9 +26,8 @@ internal static class VariableWrites
             _ => throw new FormatException("multiple lock operations"),
         };
         ApiCaller caller = await AuthorizeAsync(call, PathCapabilities.Write).ConfigureAwait(false);
-        RequestFields body = await call.ReadBodyAsync("VariableDecrypted").ConfigureAwait(false);
-        string space = operation is not Renew && body.Text("Namespace") is { Length: > 0 } named ? named : NamespaceOf(call);
-        return await ApplyAsync(call, caller, space, CommandOf(call, operation, body)).ConfigureAwait(false);
+        (string space, VariableCommand command) = await ReadCommandAsync(call, operation).ConfigureAwait(false);
+        return await ApplyAsync(call, caller, space, command).ConfigureAwait(false);
     }
 
     /// <summary><c>DELETE /v1/var/PATH</c>.</summary>
@@ -54,6 +53,14 @@ internal static class VariableWrites
         }
     }
 
+    // The body may be much larger than its command, so it is not kept while that is applied.
+    private static async Task<(string Space, VariableCommand Command)> ReadCommandAsync(ApiCall call, string? operation)
+    {
+        RequestFields body = await call.ReadBodyAsync("VariableDecrypted").ConfigureAwait(false);
+        string space = operation is not Renew && body.Text("Namespace") is { Length: > 0 } named ? named : NamespaceOf(call);
+        return (space, CommandOf(call, operation, body));
+    }
+
     private static VariableCommand CommandOf(ApiCall call, string? operation, RequestFields body)
     {
         // A body may be an earlier reply. Its other members have no effect, but must have the right types.
@@ -61,7 +68,7 @@ internal static class VariableWrites
         Array.ForEach(["CreateIndex", "ModifyIndex"], name => CheckNumber<ulong>(body, name, "uint64"));
         Array.ForEach(["CreateTime", "ModifyTime"], name => CheckNumber<long>(body, name, "int64"));
 
-        IReadOnlyDictionary<string, string>? items = body.Map("Items");
+        IReadOnlyDictionary<string, string>? items = body.Map("Items", VariableRules.ItemBytesMax);
         RequestFields? given = body.Fields("Lock");
         (string id, Duration ttl, Duration delay) =
             given is null ? ("", default, default) : (given.Text("ID"), given.Span("TTL"), given.Span("LockDelay"));

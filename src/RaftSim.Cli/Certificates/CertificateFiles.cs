@@ -12,10 +12,10 @@ internal sealed record CertificateFiles(string Folder, string Name)
     public static string NameOf(string role, string region) => $"{region}-{role}-nomad";
 
     /// <summary>The file with the certificate.</summary>
-    public string Certificate => Path.Combine(Folder, Name + ".pem");
+    public string Certificate => OptionFile.PathOf(Name + ".pem", Folder);
 
     /// <summary>The file with the key.</summary>
-    public string Key => Path.Combine(Folder, Name + "-key.pem");
+    public string Key => OptionFile.PathOf(Name + "-key.pem", Folder);
 
     /// <summary>Writes both files. Throws <see cref="UsageException"/> if one of them exists.</summary>
     public void Write(CertificatePair pair)

@@ -25,21 +25,23 @@ internal static class ClusterCommand
             + "  raftsim cluster --engine dotnext --data-dir other\n"
             + "  raftsim cluster --ephemeral --base-port 0");
         SettingOptions options = new(command, KnownSettings.OfCluster);
-        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, new Reload(terminal)));
+        command.SetAction((parsed, _) => ServerOutput.RunAsync(
+            WithErrorsAboveKeys(terminal), own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
         return command;
     }
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal process, Reload reload)
+    private static Terminal WithErrorsAboveKeys(Terminal terminal) =>
+        terminal is { Keys: not null, Screen: not null, Display: { } display }
+            ? terminal with { Error = new DisplayWriter(display) }
+            : terminal;
+
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
     {
-        IAnsiConsole? display = process.Keys is null ? null : process.Display;
-        Terminal terminal = display is null || process.Screen is null
-            ? process
-            : process with { Error = TextWriter.Synchronized(new DisplayWriter(display)) };
+        IAnsiConsole? display = terminal.Keys is null ? null : terminal.Display;
         using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal, expectsFailures: display is not null);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ClusterRun run = new(values, terminal, loggers);
-        using IDisposable subscription =
-            run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, server.Status, raised));
+        using IDisposable subscription = run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, raised));
         await run.StartAsync(reload.Interrupted);
         if (display is not null)
         {

@@ -28,7 +28,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         _terminal = terminal;
         Folder = values.Flag(KnownSettings.Ephemeral)
             ? null
-            : Path.GetFullPath(values.Text(KnownSettings.ClusterDataDir), terminal.Folder);
+            : OptionFile.PathOf(values.Text(KnownSettings.ClusterDataDir), terminal.Folder);
         _layout = ClusterLayout.Decide(values, Folder);
         _certificates = TlsSettings.OpenForCluster(
             values, terminal, loggers, () => Path.Combine(Folder ?? _scratch.Path, "tls"));

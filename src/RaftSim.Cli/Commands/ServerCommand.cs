@@ -34,14 +34,15 @@ internal static class ServerCommand
         }
 
         SettingOptions options = new(command, KnownSettings.OfServer);
-        command.SetAction((parsed, _) => RunAsync(options.Read(parsed, terminal), terminal, new Reload(terminal)));
+        command.SetAction((parsed, _) => ServerOutput.RunAsync(
+            terminal, own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
         return command;
     }
 
     private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
     {
         RaftServerOptions options = ServerSettings.OfServer(values);
-        options.DataFolder = options.DataFolder is null ? null : Path.GetFullPath(options.DataFolder, terminal.Folder);
+        options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.Folder);
         using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
         (options.Certificates, options.SystemTime) = (certificates, terminal.Time);
@@ -49,7 +50,7 @@ internal static class ServerCommand
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ServerHost server = new(options, new VariableStore(), loggers: loggers);
         EventLines events = new(terminal);
-        using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, server.Status, raised));
+        using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, raised));
         AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());
         await using WebServers webs = new(certificates, access);
         await webs.StartAsync(server, http.ToString(), values, terminal);

@@ -23,7 +23,7 @@ internal static class ShrinkFolder
         {
             if (folder is not null)
             {
-                Directory.CreateDirectory(Path.GetFullPath(folder, terminal.Folder));
+                Directory.CreateDirectory(OptionFile.PathOf(folder, terminal.Folder));
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
@@ -63,7 +63,7 @@ internal static class ShrinkFolder
             return;
         }
 
-        string path = Path.GetFullPath(folder, terminal.Folder);
+        string path = OptionFile.PathOf(folder, terminal.Folder);
         string name = string.Create(CultureInfo.InvariantCulture, $"seed-{result.Seed}");
         string hint = request.Adjust is null ? "" : $"# Run this with{request.AdjustOption}.\n";
         File.WriteAllText(Path.Combine(path, $"{name}.scenario"), hint + left.ToScenario());

@@ -40,7 +40,7 @@ internal static class SnapshotCommands
 
     /// <summary>Returns the path in the only argument.</summary>
     public static string FileOf(ParseResult parsed, Terminal terminal) => parsed.GetValue(_file) is [var file]
-        ? System.IO.Path.Combine(terminal.Folder, file)
+        ? OptionFile.PathOf(file, terminal.Folder)
         : throw UsageException.Whole("This command takes one argument: <filename>");
 
     private static async Task<int> SaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
@@ -53,7 +53,7 @@ internal static class SnapshotCommands
         }
 
         string name = files.Length == 1 ? files[0] : DefaultName(terminal.Time.GetLocalNow());
-        string file = System.IO.Path.Combine(terminal.Folder, name);
+        string file = OptionFile.PathOf(name, terminal.Folder);
         if (System.IO.Path.Exists(file))
         {
             throw UsageException.Whole($"Destination file already exists: \"{name}\"");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Cli.Output;
+using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Storage;
 
@@ -12,8 +13,9 @@ internal static class StorageInspection
     public static int Run(StoredLog log, string? entries, bool asJson, Terminal terminal)
     {
         (ulong First, ulong Last)? range = entries is null ? null : RangeOf(entries);
-        (LogReading reading, LogContents contents) = log.Read();
-        IReadOnlyList<LogEntry>? listed = range is { } wanted ? Listed(reading.State, wanted, entries!) : null;
+        using DataFolder folder = DataFolder.OpenToRead(log.Folder);
+        (LogReading reading, LogContents contents) = log.Read(folder);
+        IReadOnlyList<LogEntry>? listed = range is { } wanted ? Listed(reading, wanted, entries!) : null;
         StoredLogView view = new(log.Folder, reading, contents, listed);
         if (asJson)
         {
@@ -42,18 +44,15 @@ internal static class StorageInspection
             ulong.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out index) && index > 0;
     }
 
-    private static List<LogEntry> Listed(RecoveredState state, (ulong First, ulong Last) range, string text)
+    private static List<LogEntry> Listed(LogReading reading, (ulong First, ulong Last) range, string text)
     {
-        List<LogEntry> listed = [.. state.Entries
-            .Where(entry => entry.Index.Value >= range.First && entry.Index.Value <= range.Last)];
-        if (listed.Count > 0)
-        {
-            return listed;
-        }
-
-        throw new UsageException(state.Entries.Count == 0
+        List<LogEntry> listed = [];
+        reading.ForEachEntry(
+            entry => listed.AddRange(entry.Index.Value >= range.First && entry.Index.Value <= range.Last ? [entry] : []));
+        (LogIndex start, LogIndex last) = (reading.State.LogStart.Index, reading.State.LastIndex);
+        return listed.Count > 0 ? listed : throw new UsageException(start == last
             ? $"--entries \"{text}\": the log has no entries"
-            : $"--entries \"{text}\": the log contains entries {state.Entries[0].Index} to {state.Entries[^1].Index}");
+            : $"--entries \"{text}\": the log contains entries {start.Next} to {last}");
     }
 }
 
@@ -66,7 +65,7 @@ internal sealed record StoredLogView(
     string Folder, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)
 {
     /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
-    public LogIndex First => Reading.State.Entries is [LogEntry first, ..] ? first.Index : LogIndex.Zero;
+    public LogIndex First => Reading.State.LogStart.Index is var start && start < Reading.State.LastIndex ? start.Next : default;
 
     /// <summary>The index of the last entry in the log or in the snapshot, or 0 if both are empty.</summary>
     public LogIndex Last => Contents.Last.Index;

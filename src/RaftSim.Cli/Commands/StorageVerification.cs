@@ -25,9 +25,10 @@ internal static class StorageVerification
         string snapshot = reading.Snapshot is { } stored
             ? string.Create(CultureInfo.InvariantCulture, $"a snapshot of index {stored.Snapshot.Last.Index}, ")
             : "";
+        ulong entries = reading.State.LastIndex - reading.State.LogStart.Index;
         ulong frames = reading.Segments.Aggregate(0UL, (sum, segment) => sum + segment.Frames);
         terminal.Out.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"ok: {reading.Segments.Count} segments, {frames} frames, {reading.State.Entries.Count} entries, "
+            $"ok: {reading.Segments.Count} segments, {frames} frames, {entries} entries, "
             + $"{snapshot}{megabytes / Math.Max(took.TotalSeconds, 1e-6):F1} MB/s"));
         return 0;
     }

@@ -26,7 +26,7 @@ internal sealed class StoredLog
 
         _terminal = terminal;
         _given = folder;
-        Folder = Path.GetFullPath(folder, terminal.Folder);
+        Folder = OptionFile.PathOf(folder, terminal.Folder);
         _toldAt = terminal.Time.GetTimestamp();
     }
 
@@ -46,7 +46,7 @@ internal sealed class StoredLog
     /// <summary>Does the same for a folder that is already open.</summary>
     public (LogReading Reading, LogContents Contents) Read(DataFolder folder)
     {
-        LogReading reading = folder.Read(TellProgress);
+        LogReading reading = folder.ReadOutline(TellProgress);
         if (reading.Damage is { } damage)
         {
             throw Damaged(damage);

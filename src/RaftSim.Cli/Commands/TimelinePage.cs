@@ -35,7 +35,7 @@ internal sealed class TimelinePage : IDisposable
         {
             if (file is not null)
             {
-                string path = Path.GetFullPath(file, terminal.Folder);
+                string path = OptionFile.PathOf(file, terminal.Folder);
                 bool isThere = File.Exists(path);
                 File.Open(path, FileMode.Append).Dispose();
                 if (!isThere)

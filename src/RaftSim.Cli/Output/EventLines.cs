@@ -1,6 +1,4 @@
 using System.Globalization;
-using RaftSim.Raft;
-using RaftSim.Runtime;
 using RaftSim.Server;
 using Spectre.Console;
 
@@ -35,9 +33,9 @@ internal sealed class EventLines(Terminal terminal)
     }
 
     /// <summary>Adds an event of a server.</summary>
-    public void Add(string server, ServerStatus status, in ServerEvent raised)
+    public void Add(string server, in ServerEvent raised)
     {
-        if (!Matters(status, raised))
+        if (!Matters(raised))
         {
             return;
         }
@@ -75,9 +73,9 @@ internal sealed class EventLines(Terminal terminal)
     }
 
     // Hides the role changes of followers, which would bury the elections.
-    private static bool Matters(ServerStatus status, in ServerEvent raised) =>
+    private static bool Matters(in ServerEvent raised) =>
         raised.Kind is not (ServerEventKind.None or ServerEventKind.Started or ServerEventKind.Fatal)
-        && (raised.Kind != ServerEventKind.RoleChanged || status.Role != RaftRole.Follower);
+        && (raised.Kind != ServerEventKind.RoleChanged || raised.Code.Action != EventAction.Follow);
 
     // An event is news if no server has reported it yet. It is also news if a server reports it a second time, because
     // then it happened again.

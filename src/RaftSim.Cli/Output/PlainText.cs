@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Spectre.Console;
@@ -67,33 +66,15 @@ internal static class PlainText
         return plain.ToString();
     }
 
-    // Passes each call on as one call, so that the lines of several threads stay whole.
-    private sealed class Writer(TextWriter inner) : TextWriter
+    private sealed class Writer(TextWriter inner) : TextSink(inner)
     {
-        public TextWriter Inner => inner;
+        public override void Write(string? value) => Inner.Write(Escape(value ?? "", keepsLines: true));
 
-        public override Encoding Encoding => inner.Encoding;
+        public override void WriteLine(string? value) => Inner.WriteLine(Escape(value ?? "", keepsLines: true));
 
-        [AllowNull]
-        public override string NewLine
-        {
-            get => inner.NewLine;
-            set => inner.NewLine = value;
-        }
+        public override void Flush() => Inner.Flush();
 
-        public override void Write(char value) => Write(value.ToString());
-
-        public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
-
-        public override void Write(string? value) => inner.Write(Escape(value ?? "", keepsLines: true));
-
-        public override void WriteLine() => inner.WriteLine();
-
-        public override void WriteLine(string? value) => inner.WriteLine(Escape(value ?? "", keepsLines: true));
-
-        public override void Flush() => inner.Flush();
-
-        public override Task FlushAsync() => inner.FlushAsync();
+        public override Task FlushAsync() => Inner.FlushAsync();
     }
 
     // A display marks its own control sequences as such.

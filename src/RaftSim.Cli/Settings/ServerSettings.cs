@@ -21,6 +21,9 @@ internal static class ServerSettings
         Set(values, options, known);
         options.InitialAutopilot = autopilot;
         options.SkipSetting = "--skip-commands";
+
+        // No release of this program has written commands other than those of variables.
+        options.RefusesForeignCommands = true;
         options.Engine = values.Text(KnownSettings.Engine) switch
         {
             "builtin" => null,
@@ -56,7 +59,8 @@ internal static class ServerSettings
         // A free port was not the address of a former self, so the server has nothing to listen for.
         ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer);
         ApplyTags(values, options);
-        if (!values.Flag(KnownSettings.Ephemeral))
+        options.Ephemeral = values.Flag(KnownSettings.Ephemeral);
+        if (!options.Ephemeral)
         {
             options.DataFolder = values.TextOrNull(KnownSettings.DataDir)
                 ?? throw new UsageException("--data-dir: must be given, unless --ephemeral keeps everything in memory");

@@ -40,7 +40,11 @@ public sealed class SettingValues
     public static SettingValues Read(IEnumerable<KeyValuePair<Setting, string>> given, Terminal terminal)
     {
         ConfigurationBuilder builder = new();
-        builder.SetBasePath(terminal.Folder).AddJsonFile(FileName, optional: true, reloadOnChange: false);
+        if (Directory.Exists(terminal.Folder))
+        {
+            builder.SetBasePath(terminal.Folder).AddJsonFile(FileName, optional: true, reloadOnChange: false);
+        }
+
         builder.AddInMemoryCollection(OfEnvironment(terminal));
         builder.AddInMemoryCollection(given.Select(value => new KeyValuePair<string, string?>(PathOf(value.Key), value.Value)));
         try

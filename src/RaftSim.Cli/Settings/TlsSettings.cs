@@ -81,5 +81,5 @@ internal static class TlsSettings
     }
 
     private static string PathOf(string file, Terminal terminal) =>
-        file.Length == 0 ? file : Path.GetFullPath(file, terminal.Folder);
+        file.Length == 0 ? file : OptionFile.PathOf(file, terminal.Folder);
 }

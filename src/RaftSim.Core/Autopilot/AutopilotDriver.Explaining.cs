@@ -30,11 +30,11 @@ public sealed partial class AutopilotDriver
             Problem = ProblemOf(inputs, outlook),
             Servers = state is null
                 ? []
-                : [.. state.Servers.Select(server => Explain(inputs, server, outlook.Of(server.Server.Id)))],
+                : [.. state.Servers.Select(server => Explain(inputs, server, outlook))],
         };
     }
 
-    private static ServerExplanation Explain(AutopilotInputs inputs, AutopilotServerState server, string outlook) => new()
+    private static ServerExplanation Explain(AutopilotInputs inputs, AutopilotServerState server, Outlook outlook) => new()
     {
         Id = server.Server.Id,
         Name = server.Server.Name,
@@ -42,7 +42,8 @@ public sealed partial class AutopilotDriver
         State = server.State,
         Health = server.Health,
         HealthReason = AutopilotEngine.ExplainHealth(inputs, server),
-        Outlook = outlook.Length > 0 ? outlook : "nothing to do",
+        Outlook = outlook.Of(server.Server.Id) is { Length: > 0 } line ? line : "nothing to do",
+        IsOwedVote = outlook.OwedVotes.Contains(server.Server.Id),
     };
 
     private static string ProblemOf(AutopilotInputs inputs, Outlook outlook)
@@ -112,8 +113,8 @@ public sealed partial class AutopilotDriver
         Duration least = AutopilotEngine.EffectiveStabilizationTime(config, inputs.Now, state.FirstStateTime);
         foreach (AutopilotAction action in AutopilotEngine.Reconcile(inputs, healthy, _promoter).Actions)
         {
-            if (action.Kind == AutopilotActionKind.Promote && outlook.Of(action.Server).Length == 0
-                && state.Find(action.Server) is { Health: var health }
+            if (action.Kind == AutopilotActionKind.Promote && outlook.OwedVotes.Add(action.Server)
+                && outlook.Of(action.Server).Length == 0 && state.Find(action.Server) is { Health: var health }
                 && !AutopilotEngine.IsStable(health, inputs.Now, least))
             {
                 outlook.Add(action.Server, health.Healthy
@@ -212,6 +213,8 @@ public sealed partial class AutopilotDriver
         private readonly SortedDictionary<ServerId, string> _lines = [];
 
         public string Error { get; set; } = "";
+
+        public SortedSet<ServerId> OwedVotes { get; } = [];
 
         public string Of(ServerId server) => _lines.GetValueOrDefault(server, "");
 

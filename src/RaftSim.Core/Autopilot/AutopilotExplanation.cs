@@ -54,6 +54,9 @@ public sealed record ServerExplanation
     /// What autopilot will do with the server, what it will not do and why, or what it waits for, in one line.
     /// </summary>
     public string Outlook { get; init; } = "";
+
+    /// <summary>Whether it has no vote, and gets one as soon as it has been healthy for long enough.</summary>
+    internal bool IsOwedVote { get; init; }
 }
 
 /// <summary>An event that autopilot reported earlier.</summary>

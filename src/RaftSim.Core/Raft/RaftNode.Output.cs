@@ -135,12 +135,13 @@ public sealed partial class RaftNode
     // Returns no entries while the state machine has enough to do, or while the next ones are read back.
     private ReadOnlyMemory<LogEntry> NextToHandOut()
     {
-        if (_handedOut >= _commit || _unapplied.Room <= 0)
+        LogIndex last = _options.HandsOutOnlyDurable ? LogIndex.Min(_commit, _durability.DurableIndex) : _commit;
+        if (_handedOut >= last || _unapplied.Room <= 0)
         {
             return default;
         }
 
-        ReadOnlyMemory<LogEntry> slice = _log.Slice(_handedOut.Next, _commit);
+        ReadOnlyMemory<LogEntry> slice = _log.Slice(_handedOut.Next, last);
         long room = _unapplied.Room;
         return room >= _options.Budget.Page ? slice : slice[..CountWithin(slice.Span, ref room, isFirst: true)];
     }

@@ -105,10 +105,15 @@ public sealed partial class RaftNode : IConsensus
 
     /// <summary>
     /// Returns the entry at an index after the log's start; throws <see cref="ArgumentOutOfRangeException"/> for any
-    /// other index. In a server, that includes older entries that are only on the disk.
+    /// other index. In a real server with a limit for its log in memory, that includes entries that are only on the disk.
     /// </summary>
     public LogEntry EntryAt(LogIndex index)
     {
+        if (index > _log.Start.Index && index <= _log.UnloadedThrough && _options.UnloadedEntryAt is { } read)
+        {
+            return read(index);
+        }
+
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(index, _log.UnloadedThrough);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(index, _log.LastIndex);
         return _log[index];

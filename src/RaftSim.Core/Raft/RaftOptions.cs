@@ -105,6 +105,12 @@ public sealed record RaftOptions
     /// <summary>The memory for the log. With a limit, the shell must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
     internal LogBudget Budget { get; init; } = LogBudget.Unlimited;
 
+    /// <summary>Returns an entry that is only on the disk, if the shell can do that without waiting.</summary>
+    internal Func<LogIndex, LogEntry>? UnloadedEntryAt { get; init; }
+
+    /// <summary>Whether committed entries are handed out only when this server's own log has them durably.</summary>
+    internal bool HandsOutOnlyDurable { get; init; }
+
     /// <summary>The identity of this server's data folder. Default: none, so that only its id identifies it.</summary>
     internal DiskId Disk { get; init; }
 

@@ -22,6 +22,7 @@ public sealed class ServerNode
 
     private readonly IConsensusEngine? _engine;
     private readonly Prng _prng;
+    private readonly WatchedDisk _disk;
     private readonly ThisServer _self;
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
@@ -80,10 +81,17 @@ public sealed class ServerNode
         IConsensusEngine? engine)
     {
         options.Validate();
+
+        // A program that has not asked for a limit may read every entry with RaftNode.EntryAt.
+        options = options.HasLogMemoryBytes ? options : options with { LogMemoryBytes = LogBudget.Unlimited.Bytes };
         _engine = engine;
         _prng = prng;
 
-        _self = new ThisServer(options, engine, now) { Machine = apply.Machine, FreeBytes = () => disk.FreeBytes };
+        disk = _disk = new WatchedDisk(disk);
+        _self = new ThisServer(options, engine, now)
+        {
+            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, DiskSilenceAt = _disk.SilenceAt,
+        };
         _events = new Reporter(_self, events);
         Identities identities = new(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, identities.FirstRound);
@@ -110,7 +118,7 @@ public sealed class ServerNode
             _snapshots.Sender.IsWaitingBefore);
 
         _reads = new Reads(_self, identities, _members, callers.Pending);
-        _queries = new Queries(identities, callers, _applier, _applier.Gate);
+        _queries = new Queries(identities, callers, _applier);
         _followerReads = new FollowerReads(_self, identities, _members, _outbox, callers.Pending, _applier, _queries);
         RequestTable table = new(
             _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
@@ -247,10 +255,12 @@ public sealed class ServerNode
 
             // The log and the snapshots share the disk. The ticket shows which of them started the operation.
             case ServerInputKind.DiskCompleted when (input.Completion.Ticket & SnapshotStore.TicketBit) != 0:
+                _disk.NoteCompleted();
                 _snapshots.Complete(input.Completion, now);
                 StartIfRecovered(now);
                 break;
             case ServerInputKind.DiskCompleted:
+                _disk.NoteCompleted();
                 _log.Complete(input.Completion);
                 HandleLogEvents(now);
                 break;
@@ -506,9 +516,14 @@ public sealed class ServerNode
     private void StartConsensus(RecoveredState recovered, MonoTime now)
     {
         ServerOptions options = _self.Options;
+
+        // The tools for a stopped server see only its log, so a crash must not leave a state on disk ahead of that.
+        RaftOptions own = options.Raft with
+        {
+            Self = Id, Disk = Disk, HoldsCommitBack = true, HandsOutOnlyDurable = _self.HasStateOnDisk,
+        };
         IConsensus raft = _engine?.Start(new ConsensusStart(options, Id, Disk, recovered, now) { AddressOf = _members.AddressOf })
-            ?? new RaftNode(
-                options.Raft with { Self = Id, Disk = Disk, HoldsCommitBack = true }, recovered, _prng.Derive(RaftStream), now);
+            ?? new RaftNode(own, recovered, _prng.Derive(RaftStream), now);
         _self.Start(raft, now);
         _changes.Start();
         _members.Start(now);

@@ -170,12 +170,13 @@ public sealed record ServerOptions
     /// <summary>
     /// The memory for log entries, in bytes; each costs its size and 64 bytes. Older entries are read back from the disk when
     /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB. Only for the built-in engine.
+    /// A <see cref="ServerNode"/> that a program creates itself keeps the whole log in memory unless this is set.
     /// </summary>
     [Description("Bytes of log entries kept in memory; older ones are read back from the disk")]
     public long LogMemoryBytes
     {
         get => Raft.Budget.Bytes;
-        init => Raft = Raft with { Budget = new(value) };
+        init => (Raft, HasLogMemoryBytes) = (Raft with { Budget = new(value) }, true);
     }
 
     /// <summary>
@@ -238,6 +239,14 @@ public sealed record ServerOptions
 
     /// <summary>Whether <see cref="SnapshotBytes"/> was set.</summary>
     internal bool HasSnapshotBytes { get; private init; }
+
+    /// <summary>Whether <see cref="LogMemoryBytes"/> was set.</summary>
+    internal bool HasLogMemoryBytes { get; private init; }
+
+    /// <summary>
+    /// Whether the server stops at a command that is not for its state machine, which <see cref="IStateMachine.IsAddedLater"/>.
+    /// </summary>
+    internal bool RefusesForeignCommands { get; init; }
 
     /// <summary>What the operator calls <see cref="SkipCommands"/>, with its configuration section.</summary>
     internal string SkipSetting { get; init; } = nameof(SkipCommands);

@@ -14,7 +14,7 @@ public readonly record struct LogProgress(int Segments, int Of, long Bytes);
 public sealed class LogReader
 {
     private readonly IDisk _disk;
-    private readonly SegmentChain _chain = new();
+    private readonly SegmentChain _chain;
     private readonly LogPlaces _places = new();
     private readonly List<LogSegment> _segments = [];
     private readonly List<FileId> _unfinished = [];
@@ -34,9 +34,16 @@ public sealed class LogReader
 
     /// <summary>Creates a reader; nothing is read before <see cref="Open"/>.</summary>
     public LogReader(IDisk disk)
+        : this(disk, paging: null, visit: null)
+    {
+    }
+
+    /// <summary>Creates a reader that keeps only the outline of a long log, and shows each entry to a visitor.</summary>
+    internal LogReader(IDisk disk, LogPaging? paging, Action<LogEntry>? visit)
     {
         ArgumentNullException.ThrowIfNull(disk);
         _disk = disk;
+        _chain = new(paging: paging) { Replay = { Visit = visit } };
     }
 
     /// <summary>The content of the log; <see langword="null"/> until reading has finished.</summary>

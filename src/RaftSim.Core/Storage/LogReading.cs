@@ -38,6 +38,7 @@ public sealed record SnapshotReading(
 public sealed class LogReading
 {
     private readonly LogPlaces _places;
+    private LogOutline? _outline;
 
     internal LogReading(LogPlaces places) => _places = places;
 
@@ -70,11 +71,54 @@ public sealed class LogReading
     /// <summary>Why a server would refuse this log; <see langword="null"/> if it would accept it.</summary>
     public required LogDamage? Damage { get; init; }
 
+    /// <summary>Reads the log again, and shows every entry that was ever appended. Needed if it is too long for memory.</summary>
+    internal Action<Action<LogEntry>>? ReadAgain { get; set; }
+
+    /// <summary>Returns the term of an entry, or of the position before the first one.</summary>
+    internal Term TermAt(LogIndex index) => State switch
+    {
+        _ when index == State.LogStart.Index => State.LogStart.Term,
+        { Unloaded: { } unloaded } => Outline(unloaded).TermAt(index),
+        _ => State.Entries[(int)(index - State.LogStart.Index) - 1].Term,
+    };
+
+    /// <summary>Shows the entries of the log to a visitor, in their order.</summary>
+    internal void ForEachEntry(Action<LogEntry> visit)
+    {
+        if (State.Unloaded is null)
+        {
+            State.Entries.ToList().ForEach(visit);
+            return;
+        }
+
+        // Entries with the same index and term are the same, so the first one that fits is the one that has stayed.
+        LogIndex next = State.LogStart.Index.Next;
+        ReadAgain!(entry =>
+        {
+            if (entry.Index == next && next <= State.LastIndex && entry.Term == TermAt(next))
+            {
+                next = next.Next;
+                visit(entry);
+            }
+        });
+    }
+
     /// <summary>Describes a problem with an entry, with the file and the offset of the frame that contains it.</summary>
     public LogDamage DamageAt(LogIndex index, string rule)
     {
         (FileId file, int offset) = _places.Find(index);
         return new(file, offset, $"entry {index}: {rule}");
+    }
+
+    private LogOutline Outline(UnloadedLog unloaded)
+    {
+        if (_outline is null)
+        {
+            _outline = new();
+            _outline.Append(unloaded.Runs);
+        }
+
+        return _outline;
     }
 }
 

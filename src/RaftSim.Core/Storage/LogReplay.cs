@@ -21,6 +21,9 @@ internal sealed class LogReplay(LogPaging? paging = null)
     private LogPosition _start;
     private LogIndex _startsAnewBehind;
 
+    /// <summary>Gets every entry as it is appended, even one that is replaced later.</summary>
+    internal Action<LogEntry>? Visit { get; set; }
+
     /// <summary>The ordinal of the next frame.</summary>
     internal ulong NextOrdinal { get; private set; } = 1;
 
@@ -203,6 +206,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
         }
 
         _count++;
+        Visit?.Invoke(new(LastIndex, term, kind, payload.ToArray()));
         _outline?.Append(LastIndex, term, payload.Length);
         if (_outline is null || paging!.IsLandmark(kind, payload))
         {

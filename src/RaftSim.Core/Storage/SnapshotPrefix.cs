@@ -9,7 +9,8 @@ namespace RaftSim.Storage;
 /// </summary>
 /// <param name="name">What the part is, for <see cref="Broken"/>.</param>
 /// <param name="bytesMax">No server ever writes a longer part, so a larger length means damage.</param>
-internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20)
+/// <param name="keptMax">The bytes of a longer part are not kept.</param>
+internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20, int keptMax = int.MaxValue)
 {
     internal const int LengthBytes = sizeof(int);
 
@@ -37,6 +38,9 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
     /// <summary>The prefix without its length; empty until it is complete.</summary>
     internal ReadOnlyMemory<byte> Bytes => IsWhole ? _bytes.AsMemory(LengthBytes) : default;
 
+    /// <summary>Whether the part is too long to be kept. <see cref="Bytes"/> is then empty.</summary>
+    internal bool IsPassedOver => _length - LengthBytes > keptMax;
+
     /// <summary>
     /// Takes the part of the next content that belongs to the prefix, or all of it if the prefix is damaged. Returns
     /// how many bytes were taken.
@@ -47,12 +51,11 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
         while (!IsWhole && Broken is null && taken < content.Length)
         {
             int length = Math.Min(content.Length - taken, _length - _read);
-            if (_read + length > _bytes.Length)
+            if (!IsPassedOver)
             {
-                Array.Resize(ref _bytes, (int)Math.Min(_length, Math.Max(_read + length, 2L * _bytes.Length)));
+                Keep(content.Slice(taken, length));
             }
 
-            content.Slice(taken, length).CopyTo(_bytes.AsSpan(_read));
             taken += length;
             _read += length;
             if (_read == LengthBytes)
@@ -71,5 +74,15 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
         }
 
         return Broken is null ? taken : content.Length;
+    }
+
+    private void Keep(ReadOnlySpan<byte> next)
+    {
+        if (_read + next.Length > _bytes.Length)
+        {
+            Array.Resize(ref _bytes, (int)Math.Min(_length, Math.Max(_read + next.Length, 2L * _bytes.Length)));
+        }
+
+        next.CopyTo(_bytes.AsSpan(_read));
     }
 }

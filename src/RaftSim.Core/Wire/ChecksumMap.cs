@@ -26,9 +26,18 @@ internal static class ChecksumMap
     public static ChecksumSample From(Proto.ChecksumSample sample) =>
         new(From(sample.Answers), sample.HasState ? sample.State : null, sample.Format);
 
-    public static Proto.Divergence? To(Divergence divergence) =>
-        divergence == default ? null : new() { At = divergence.At.Value, IsTie = divergence.IsTie };
+    public static Proto.Divergence? To(Divergence divergence) => divergence == default ? null : new()
+    {
+        At = divergence.At.Value,
+        IsTie = divergence.IsTie,
+        OwnVersion = divergence.OwnVersion,
+        OtherVersion = divergence.OtherVersion,
+    };
 
-    public static Divergence From(Proto.Divergence? divergence) =>
-        divergence is null ? default : new(new(divergence.At), divergence.IsTie);
+    public static Divergence From(Proto.Divergence? divergence) => divergence is null
+        ? default
+        : new(new(divergence.At), divergence.IsTie)
+        {
+            OwnVersion = divergence.OwnVersion, OtherVersion = divergence.OtherVersion,
+        };
 }

@@ -63,6 +63,7 @@ internal static class ExplanationMap
         StableSince = server.Health.StableSince.UnixNanos,
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
+        IsOwedVote = server.IsOwedVote,
     };
 
     private static ServerExplanation From(Proto.ServerExplanation server) => new()
@@ -74,6 +75,7 @@ internal static class ExplanationMap
         Health = new(server.Healthy, new(server.StableSince)),
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
+        IsOwedVote = server.IsOwedVote,
     };
 
     private static Proto.AutopilotEvent To(PastAutopilotEvent told) => new()

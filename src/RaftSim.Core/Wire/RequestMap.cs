@@ -69,10 +69,13 @@ internal static class RequestMap
             wire => new(wire.GetAutopilotConfig.Stale)),
         Request<SetAutopilotConfigRequest>(
             RequestCase.SetAutopilotConfig,
-            (set, wire) => wire.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas),
+            (set, wire) => wire.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas, set.IsCasShifted),
             wire => new(
                 AutopilotMap.From(wire.SetAutopilotConfig.Config),
-                wire.SetAutopilotConfig.HasCas ? wire.SetAutopilotConfig.Cas : null)),
+                wire.SetAutopilotConfig.HasCas ? wire.SetAutopilotConfig.Cas : null)
+            {
+                IsCasShifted = wire.SetAutopilotConfig.IsCasShifted,
+            }),
         Request<GetAutopilotHealthRequest>(
             RequestCase.GetAutopilotHealth, (_, wire) => wire.GetAutopilotHealth = new(), _ => new()),
         Request<GetAutopilotExplanationRequest>(
@@ -176,8 +179,10 @@ internal static class RequestMap
             ?? throw new ArgumentException($"{forwarded.Request} is not in the schema", nameof(forwarded));
     }
 
-    public static Proto.ForwardedReply To(ForwardedReply forwarded) =>
-        Write(_replies, forwarded.Reply, new() { Command = To(forwarded.Command), Term = forwarded.Term.Value })
+    public static Proto.ForwardedReply To(ForwardedReply forwarded) => Write(
+        _replies,
+        forwarded.Reply,
+        new() { Command = To(forwarded.Command), Term = forwarded.Term.Value, IndexShift = forwarded.Reply.IndexShift })
         ?? throw new ArgumentException($"{forwarded.Reply} is not in the schema", nameof(forwarded));
 
     public static ForwardedRequest From(Proto.ForwardedRequest forwarded)
@@ -194,6 +199,7 @@ internal static class RequestMap
         CommandId command = From(forwarded.Command);
         ServerReply reply = Read(_replies, (int)forwarded.ReplyCase, forwarded)
             ?? throw new WireFormatException("the reply is missing or of an unknown kind");
+        reply = forwarded.IndexShift == 0 ? reply : reply with { IndexShift = forwarded.IndexShift };
         return new(command, reply) { Term = new(forwarded.Term) };
     }
 

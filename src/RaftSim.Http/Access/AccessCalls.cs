@@ -14,6 +14,9 @@ internal readonly record struct Found(LogIndex? Index, Func<Answer> Answer);
 /// <param name="time">The clock.</param>
 internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvider time)
 {
+    // A server that has lost its leader sees no change, so a waiting read asks the leader again.
+    private static readonly TimeSpan _confirmEvery = TimeSpan.FromSeconds(2);
+
     /// <summary>The result of a read that the sender has no right to.</summary>
     public static Found Denied => new(null, static () => Answer.Error(StatusCodes.Status403Forbidden, "Permission denied"));
 
@@ -57,8 +60,8 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
                     : Answer.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {full}"));
             }
 
-            BlockingRead.SetIndex(request, reply.Index);
-            return answer(reply.Index);
+            BlockingRead.SetIndex(request, reply.Index + reply.IndexShift);
+            return answer(reply.Index + reply.IndexShift);
         });
     }
 
@@ -83,10 +86,10 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
     /// <summary>Reads the JSON value of a body, and passes the result to a handler.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     public async Task<Answer> WithBodyAsync<T>(
-        ApiRequest request, Func<ReadOnlySpan<byte>, T> read, Func<T, Task<Answer>> answer, string errorPrefix = "")
+        ApiRequest request, Func<ReadOnlyMemory<byte>, T> read, Func<T, Task<Answer>> answer, string errorPrefix = "")
     {
         (T? value, Answer? failure) = await bodies.ReadAsync<(T?, Answer?)>(request.Context, body =>
-            body.FindJson(out ReadOnlySpan<byte> json, errorPrefix) is { } wrong ? (default, wrong) : (read(json), null))
+            body.FindJson(out ReadOnlyMemory<byte> json, errorPrefix) is { } wrong ? (default, wrong) : (read(json), null))
             .ConfigureAwait(false);
         return failure ?? await answer(value!).ConfigureAwait(false);
     }
@@ -144,7 +147,13 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
                 return found.Answer();
             }
 
-            await copy.WhenChangedAsync(latest.Index, left, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (ConnectionPlaces.RefusalToWait(context, caller) is { } full)
+            {
+                return full;
+            }
+
+            await copy.WhenChangedAsync(latest.Index, left < _confirmEvery ? left : _confirmEvery, ended.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

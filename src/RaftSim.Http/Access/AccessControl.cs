@@ -78,7 +78,8 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
         RecordCopy<KnownAccess> own = copy.Latest;
         Caller caller = Identify(context, own.Known);
-        if (isAllowed is null || (own.IsEnough(isAllowed: true, isChange) && isAllowed(caller)))
+        bool isBehind = server is ServerHost { Status.IsBehind: true } or LocalServer { Status.IsBehind: true };
+        if (isAllowed is null || (own.IsEnough(isAllowed: true, isChange || isBehind) && isAllowed(caller)))
         {
             return caller;
         }

@@ -53,7 +53,11 @@ internal sealed record StoredToken(
 /// <param name="What">The policy or the token.</param>
 /// <param name="CreateIndex">The index of the entry that created it; 0 if the cluster does not store it.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote it.</param>
-internal sealed record Stored<T>(string Name, T What, LogIndex CreateIndex = default, LogIndex ModifyIndex = default);
+internal sealed record Stored<T>(string Name, T What, LogIndex CreateIndex = default, LogIndex ModifyIndex = default)
+{
+    /// <summary>The index for a check-and-set. The others are as callers count, which is higher after a restore.</summary>
+    public ulong Cas { get; init; }
+}
 
 /// <summary>Converts policies and tokens to records of the cluster, and back.</summary>
 internal static class AccessRecords
@@ -84,13 +88,16 @@ internal static class AccessRecords
     /// <typeparam name="T">The type of the content.</typeparam>
     public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, typeof(T), _json);
 
-    /// <summary>Reads a record, and removes the prefix from its name.</summary>
+    /// <summary>Reads a record, removes the prefix from its name, and raises its indexes by a shift.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
-    public static Stored<T> Read<T>(ClusterRecord record, string prefix) => new(
+    public static Stored<T> Read<T>(ClusterRecord record, string prefix, ulong shift = 0) => new(
         record.Name[prefix.Length..],
         (T)JsonSerializer.Deserialize(record.Value.Span, typeof(T), _json)!,
-        record.CreateIndex,
-        record.ModifyIndex);
+        record.CreateIndex + shift,
+        record.ModifyIndex + shift)
+    {
+        Cas = record.ModifyIndex.Value,
+    };
 }
 
 /// <summary>Reads and writes the values of records without reflection.</summary>

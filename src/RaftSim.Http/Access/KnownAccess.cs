@@ -49,14 +49,15 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
     public Stored<StoredToken>? Find(byte[] hash) => ByHash.GetValueOrDefault(Convert.ToHexString(hash));
 
     /// <inheritdoc/>
-    public KnownAccess With(ClusterRecord record)
+    public KnownAccess With(ClusterRecord record, ulong shift)
     {
+        LogIndex changed = record.ModifyIndex + shift;
         if (IsIn(TokenPrefix, record.Name))
         {
-            Stored<StoredToken> token = Read<StoredToken>(record, TokenPrefix);
+            Stored<StoredToken> token = Read<StoredToken>(record, TokenPrefix, shift);
             return this with
             {
-                TokenIndex = Later(TokenIndex, record),
+                TokenIndex = LogIndex.Max(TokenIndex, changed),
                 Tokens = Tokens.SetItem(token.Name, token),
                 ByHash = ByHash.SetItem(Convert.ToHexString(token.What.Hash), token),
                 Expiring = token.What.ExpirationTime is null ? Expiring : Expiring.Add(token),
@@ -65,10 +66,10 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
 
         if (IsIn(PolicyPrefix, record.Name))
         {
-            Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix);
+            Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix, shift);
             return this with
             {
-                PolicyIndex = Later(PolicyIndex, record),
+                PolicyIndex = LogIndex.Max(PolicyIndex, changed),
                 Policies = Policies.SetItem(policy.Name, policy),
                 Rules = Rules.SetItem(policy.Name, policy.What.ReadRules()),
                 Paths = Paths.SetItem(policy.Name, PolicyText.ReadPaths(policy.What.Text ?? policy.What.Rules)),
@@ -77,8 +78,8 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
 
         return record.Name switch
         {
-            TokenDeleted => this with { TokenIndex = Later(TokenIndex, record) },
-            PolicyDeleted => this with { PolicyIndex = Later(PolicyIndex, record) },
+            TokenDeleted => this with { TokenIndex = LogIndex.Max(TokenIndex, changed) },
+            PolicyDeleted => this with { PolicyIndex = LogIndex.Max(PolicyIndex, changed) },
             _ => this,
         };
     }
@@ -106,7 +107,4 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
         ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
 
     private static bool IsIn(string prefix, string name) => name.StartsWith(prefix, StringComparison.Ordinal);
-
-    private static LogIndex Later(LogIndex index, ClusterRecord record) =>
-        record.ModifyIndex > index ? record.ModifyIndex : index;
 }

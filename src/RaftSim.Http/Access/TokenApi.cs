@@ -138,10 +138,7 @@ internal sealed class TokenApi(AccessCalls calls)
         }
 
         StoredToken token = body.ToToken(before.What, "", calls.Now);
-        RecordWrite write = new(AccessRecords.TokenPrefix + before.Name, AccessRecords.ValueOf(token))
-        {
-            Cas = before.ModifyIndex.Value,
-        };
+        RecordWrite write = new(AccessRecords.TokenPrefix + before.Name, AccessRecords.ValueOf(token)) { Cas = before.Cas };
         return WriteAsync(request, [write], index => Show(request, before with { What = token, ModifyIndex = index }, ""));
     }
 

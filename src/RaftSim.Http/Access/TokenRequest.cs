@@ -18,7 +18,7 @@ internal sealed record TokenRequest(
     private const int NameBytesMax = 256;
 
     /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
-    public static TokenRequest Read(ReadOnlySpan<byte> json)
+    public static TokenRequest Read(ReadOnlyMemory<byte> json)
     {
         RequestFields fields = new(json, "ACLToken");
         RequestFields? role = fields.Elements("Roles", "[]*structs.ACLTokenRoleLink") is [var first, ..]

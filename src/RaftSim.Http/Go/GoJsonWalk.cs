@@ -8,9 +8,10 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
 {
     private readonly ReadOnlySpan<byte> _data = value;
     private int _position = 1;
+    private ReadOnlySpan<byte> _quotedName;
 
     /// <summary>The name of the current member, unescaped.</summary>
-    public string Name { get; private set; } = "";
+    public readonly string Name => Unquote(_quotedName);
 
     /// <summary>The value of the current member in its original form.</summary>
     public ReadOnlySpan<byte> Value { get; private set; }
@@ -25,6 +26,11 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         'n' => "null",
         _ => "number",
     };
+
+    /// <summary>Whether the current member has a name, in any case. Allocates nothing for most names.</summary>
+    public readonly bool IsNamed(string name) => Ascii.IsValid(_quotedName) && !_quotedName.Contains((byte)'\\')
+        ? Ascii.EqualsIgnoreCase(_quotedName[1..^1], name)
+        : _quotedName.Length - 2 <= name.Length * "\\u0000".Length && Name.Equals(name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Moves to the next member; returns false after the last one.</summary>
     public bool MoveNext()
@@ -41,7 +47,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
             return false;
         }
 
-        Name = Unquote(ReadValue());
+        _quotedName = ReadValue();
         SkipTo(out _);
         _position++;
         SkipTo(out _);
@@ -55,6 +61,11 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
     public static string Unquote(ReadOnlySpan<byte> quoted)
     {
         ReadOnlySpan<byte> rest = quoted[1..^1];
+        if (!rest.Contains((byte)'\\'))
+        {
+            return Encoding.UTF8.GetString(rest);
+        }
+
         StringBuilder text = new(rest.Length);
         for (int escape = rest.IndexOf((byte)'\\'); escape >= 0; escape = rest.IndexOf((byte)'\\'))
         {

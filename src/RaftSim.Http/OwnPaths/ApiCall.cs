@@ -16,12 +16,13 @@ public sealed class ApiCall
     private readonly ApiRequest _request;
     private readonly AccessControl _access;
     private readonly BodyReader _bodies;
-    private bool _isAuthorized;
+    private readonly LongReplies _longReplies;
+    private Caller? _authorized;
     private bool _isStale;
     private LogIndex _queried;
 
-    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies) =>
-        (_request, Name, _access, _bodies) = (request, name, access, bodies);
+    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, LongReplies longReplies) =>
+        (_request, Name, _access, _bodies, _longReplies) = (request, name, access, bodies, longReplies);
 
     /// <summary>The request in ASP.NET.</summary>
     public HttpContext Context => _request.Context;
@@ -45,6 +46,17 @@ public sealed class ApiCall
     }
 
     /// <summary>
+    /// Creates a reply with a JSON array of any length. Only a few of them are sent at a time, and only one part of each is in
+    /// memory. Headers may be set until the first part is returned.
+    /// </summary>
+    /// <param name="parts">The items. They are read while the reply is sent, and may use <see cref="QueryAsync"/>.</param>
+    public IResult JsonInParts(IAsyncEnumerable<IEnumerable<JsonNode>> parts)
+    {
+        Caller caller = RequireAuthorized();
+        return Answer.Stream(Answer.JsonType, (_, _) => _longReplies.SendAsync(_request, caller, parts));
+    }
+
+    /// <summary>
     /// Returns the first value of a parameter of the query: empty if it has no value, and <see langword="null"/> if it is absent.
     /// </summary>
     /// <param name="name">The name, whose case matters.</param>
@@ -59,7 +71,7 @@ public sealed class ApiCall
     public async Task<ApiCaller> AuthorizeAsync(Func<ApiCaller, bool> isAllowed)
     {
         ArgumentNullException.ThrowIfNull(isAllowed);
-        _isAuthorized = false;
+        _authorized = null;
         if (ApiCalls.Refusal(_request) is { } refusal)
         {
             throw refusal.ToException();
@@ -67,8 +79,8 @@ public sealed class ApiCall
 
         bool IsAllowed(Caller caller) => caller.Has(AccessRights.Valid) && isAllowed(new(caller));
         Caller caller = await _access.CallerOfAsync(Context, _request.Server, IsAllowed, !_isStale).ConfigureAwait(false);
-        _isAuthorized = IsAllowed(caller);
-        return _isAuthorized
+        _authorized = IsAllowed(caller) ? caller : null;
+        return _authorized is not null
             ? new(caller)
             : throw ApiRequest.AnswerTo(AccessControl.Refusal(caller.Rights)).ToException();
     }
@@ -78,7 +90,7 @@ public sealed class ApiCall
     public Task<RequestFields> ReadBodyAsync(string type)
     {
         RequireAuthorized();
-        return _bodies.ReadAsync(Context, body => body.FindJson(out ReadOnlySpan<byte> json) is { } failure
+        return _bodies.ReadAsync(Context, body => body.FindJson(out ReadOnlyMemory<byte> json) is { } failure
             ? throw failure.ToException()
             : new RequestFields(json, type));
     }
@@ -98,7 +110,8 @@ public sealed class ApiCall
 
     /// <summary>
     /// Answers a read with Nomad's parameters and headers. With <c>index</c>, it reads again after each relevant event, until the
-    /// index of the reply is higher or <c>wait</c> is over. The caller is authorized before each read and after each wait.
+    /// index of the reply is higher or <c>wait</c> is over. Each wait ends with a read, and the caller is authorized before each.
+    /// Without <c>stale</c>, a wait fails when the server has lost its leader.
     /// </summary>
     /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
     /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the reply with the index of its last change.</param>
@@ -118,45 +131,47 @@ public sealed class ApiCall
         (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
         using CancellationTokenSource ended = BlockingRead.EndOf(Context);
         ended.CancelAfter(wait);
-        (IResult reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false)).ConfigureAwait(false);
-
-        // An index only falls when an archive is restored, which the caller must learn, too.
-        for (LogIndex first = index; after > 0 && index.Value <= after && index >= first;)
+        LogIndex? first = null;
+        while (true)
         {
-            bool hasChanged = await WaitForChangeAsync(isRelevant, ended.Token).ConfigureAwait(false);
-            ApiCaller caller = await AuthorizeAsync(isAllowed).ConfigureAwait(false);
-            if (!hasChanged)
+            (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
+                .ConfigureAwait(false);
+
+            // An index only falls when an archive is restored, which the caller must learn, too.
+            first ??= index;
+            if (after == 0 || index.Value > after || index < first || ended.IsCancellationRequested)
             {
-                break;
+                SetIndex(LogIndex.Max(index, new(1)));
+                await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
+                return reply;
             }
 
-            (reply, index) = await read(caller).ConfigureAwait(false);
-        }
+            // A caller that waits holds no reply in memory.
+            reply = ConnectionPlaces.RefusalToWait(Context, RequireAuthorized());
+            if (reply is not null)
+            {
+                return reply;
+            }
 
-        SetIndex(LogIndex.Max(index, new(1)));
-        await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
-        return reply;
+            await WaitForChangeAsync(isRelevant, ended.Token).ConfigureAwait(false);
+        }
     }
 
-    // Returns false if the time is over first.
-    private async Task<bool> WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken ended)
+    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken ended)
     {
         try
         {
-            return await new RaftClient(_request.Server).WatchAsync(_queried, ended)
+            await new RaftClient(_request.Server) { WatchesStale = _isStale }.WatchAsync(_queried, ended)
                 .AnyAsync(batch => batch.Events.Any(isRelevant), ended).ConfigureAwait(false);
         }
-        catch (RaftRequestException e) when (e.Error == RaftRequestError.EventsLost)
-        {
-            return !ended.IsCancellationRequested;
-        }
-        catch (RaftRequestException e)
+        catch (RaftRequestException e) when (e.Error != RaftRequestError.EventsLost)
         {
             throw new BadHttpRequestException(e.Message, StatusCodes.Status500InternalServerError, e);
         }
-        catch (OperationCanceledException) when (!Context.RequestAborted.IsCancellationRequested)
+        catch (Exception e) when (e is RaftRequestException or OperationCanceledException)
         {
-            return false;
+            // Anything may have changed, or the time is over.
+            Context.RequestAborted.ThrowIfCancellationRequested();
         }
     }
 
@@ -175,11 +190,6 @@ public sealed class ApiCall
             : (TReply)reply;
     }
 
-    private void RequireAuthorized()
-    {
-        if (!_isAuthorized)
-        {
-            throw new InvalidOperationException($"the handler must first call {nameof(AuthorizeAsync)} or {nameof(ReadAsync)}");
-        }
-    }
+    private Caller RequireAuthorized() => _authorized
+        ?? throw new InvalidOperationException($"the handler must first call {nameof(AuthorizeAsync)} or {nameof(ReadAsync)}");
 }

@@ -39,4 +39,13 @@ public sealed class ApiCaller
     /// <param name="path">The path.</param>
     public bool May(PathCapabilities capabilities, string space, string path) =>
         IsManagement || PathRule.CapabilitiesOf(_caller.Paths, space, path).HasFlag(capabilities);
+
+    /// <summary>
+    /// Returns the rules behind <see cref="May"/>, so that a query can leave out what the caller may not see. The first pattern
+    /// that matches a path decides, and a path without one is not allowed. In a pattern, <c>*</c> matches any text.
+    /// </summary>
+    /// <param name="capabilities">What it wants to do.</param>
+    /// <param name="space">The namespace, usually <c>default</c>.</param>
+    public IEnumerable<(string Pattern, bool IsAllowed)> RulesFor(PathCapabilities capabilities, string space) =>
+        IsManagement ? [("*", true)] : PathRule.InOrder(_caller.Paths, space, capabilities);
 }

@@ -9,6 +9,8 @@ namespace RaftSim.Http;
 /// <param name="bodies">Reads the bodies of requests.</param>
 internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
 {
+    private readonly LongReplies _longReplies = new();
+
     /// <summary>Adds a path. It names no rights, because only its handler knows them.</summary>
     public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler)
     {
@@ -35,7 +37,7 @@ internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
             : "";
         try
         {
-            return Answer.Of(await handler(new(request, name, calls.Access, bodies)).ConfigureAwait(false));
+            return Answer.Of(await handler(new(request, name, calls.Access, bodies, _longReplies)).ConfigureAwait(false));
         }
         catch (BadHttpRequestException e)
         {

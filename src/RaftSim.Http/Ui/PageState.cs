@@ -32,7 +32,8 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
 
         if (context.Request.Headers.Accept.ToString().Contains(EventStream, StringComparison.Ordinal))
         {
-            return Answer.Stream(EventStream, (response, gone) => StreamAsync(request, response, gone));
+            return ConnectionPlaces.RefusalToWait(context, calls.Access.Identify(context, KnownAccess.None))
+                ?? Answer.Stream(EventStream, (response, gone) => StreamAsync(request, response, gone));
         }
 
         Sight sight = await watch.NowAsync(context.RequestAborted).ConfigureAwait(false);

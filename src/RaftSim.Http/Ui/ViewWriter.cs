@@ -131,6 +131,6 @@ internal static class ViewWriter
         EnableRedundancyZones = reply.Config.EnableRedundancyZones,
         DisableUpgradeMigration = reply.Config.DisableUpgradeMigration,
         EnableCustomUpgrades = reply.Config.EnableCustomUpgrades,
-        ModifyIndex = reply.ModifyIndex.Value,
+        ModifyIndex = reply.ModifyIndex.Value + reply.IndexShift,
     };
 }

@@ -19,6 +19,12 @@ public sealed class RaftClient(IOperator server)
 {
     private readonly IOperator _server = server ?? throw new ArgumentNullException(nameof(server));
 
+    /// <summary>Cancels all watches, which would otherwise keep a program from stopping.</summary>
+    internal CancellationToken Stopping { get; init; }
+
+    /// <summary>Whether a watch continues on a server that has no leader.</summary>
+    internal bool WatchesStale { get; init; }
+
     /// <summary>
     /// Has a command applied on all servers. Returns the answer of <see cref="IStateMachine.Apply"/> when a majority has
     /// the command on disk and the leader has applied it.
@@ -122,15 +128,29 @@ public sealed class RaftClient(IOperator server)
     /// <param name="after">The index of the state or of the last events that the reader has, from any server.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="RaftRequestException">
-    /// With <see cref="RaftRequestError.EventsLost"/>, the reader must read the state again. Otherwise the server does not run,
-    /// cannot be reached, or is busy.
+    /// With <see cref="RaftRequestError.EventsLost"/>, the reader must read the state again. Otherwise the server has no leader,
+    /// does not run, cannot be reached, or is busy: watch again from the last index, here or on another server.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">
+    /// The token was cancelled, or this is the client of <c>AddRaftServer</c> and its program stops.
     /// </exception>
     public async IAsyncEnumerable<EventBatch> WatchAsync(
         LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Stopping);
         while (true)
         {
-            WatchReply reply = await WaitAsync(new WatchRequest(after), cancellationToken).ConfigureAwait(false);
+            WatchReply reply;
+            try
+            {
+                WatchRequest request = new(after) { NeedsLeader = !WatchesStale };
+                reply = await WaitAsync(request, ended.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            {
+                throw new TaskCanceledException(null, null, cancellationToken);
+            }
+
             if (reply.IsLost)
             {
                 throw new RaftRequestException(RaftRequestError.EventsLost, $"{_server.Name} does not have all events after "

@@ -8,6 +8,8 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed class DataFolder : IDisposable
 {
+    private static readonly LogPaging _paging = new(new(16 << 20), IsLandmark: static (_, _) => false);
+
     private readonly string _folder;
     private readonly IDisk _disk;
     private readonly Func<DiskCompletion> _next;
@@ -53,17 +55,14 @@ public sealed class DataFolder : IDisposable
 
     /// <summary>Reads the whole log. Damage is part of the result.</summary>
     /// <param name="progress">Called after every step.</param>
-    public LogReading Read(Action<LogProgress>? progress = null)
-    {
-        LogReader reader = new(_disk);
-        reader.Open();
-        while (reader.Result is null)
-        {
-            reader.Complete(_next());
-            progress?.Invoke(reader.Progress);
-        }
+    public LogReading Read(Action<LogProgress>? progress = null) => Read(new LogReader(_disk), progress);
 
-        return reader.Result;
+    /// <summary>Does the same in little memory. A long log is read again for its entries, while this is open.</summary>
+    internal LogReading ReadOutline(Action<LogProgress> progress)
+    {
+        LogReading reading = Read(new LogReader(_disk, _paging, visit: null), progress);
+        reading.ReadAgain = visit => Read(new LogReader(_disk, _paging, visit), progress);
+        return reading;
     }
 
     /// <summary>
@@ -77,7 +76,7 @@ public sealed class DataFolder : IDisposable
     {
         ArgumentNullException.ThrowIfNull(reading);
         WriteAheadLog log = new(
-            _disk, new WriteAheadLogOptions { RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk });
+            _disk, new() { RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging });
         log.Open();
         Await(log, WriteAheadLogEventKind.Opened);
         log.Append(batch);
@@ -87,6 +86,18 @@ public sealed class DataFolder : IDisposable
 
     /// <summary>Releases the folder.</summary>
     public void Dispose() => (_disk as IDisposable)?.Dispose();
+
+    private LogReading Read(LogReader reader, Action<LogProgress>? progress)
+    {
+        reader.Open();
+        while (reader.Result is null)
+        {
+            reader.Complete(_next());
+            progress?.Invoke(reader.Progress);
+        }
+
+        return reader.Result;
+    }
 
     private void Await(WriteAheadLog log, WriteAheadLogEventKind kind)
     {

@@ -90,11 +90,14 @@ internal sealed class ApplyStage : IApplyStage
     public void Wake() => _queue.Wake();
 
     /// <inheritdoc/>
-    public void Query(ulong number, ReadOnlyMemory<byte> query)
+    public void Query(ulong number, ReadOnlyMemory<byte> query) => Query(number, new QueryRequest(query));
+
+    /// <inheritdoc/>
+    public void Query(ulong number, QueryRequest request)
     {
         if (!_isStopping)
         {
-            _queue.TryAdd(new Job(default, LogIndex.Zero, number, query, default), wakes: Posted is null);
+            _queue.TryAdd(new Job(default, LogIndex.Zero, number, request, default), wakes: Posted is null);
         }
     }
 
@@ -174,7 +177,7 @@ internal sealed class ApplyStage : IApplyStage
 
             if (job.Question is { } number)
             {
-                Answer(number, job.Query);
+                Answer(number, job.Query!);
             }
             else if (job.Poll is { } poll)
             {
@@ -209,11 +212,12 @@ internal sealed class ApplyStage : IApplyStage
         Post(ServerInput.Applied(through, results));
     }
 
-    private void Answer(ulong number, ReadOnlyMemory<byte> query)
+    private void Answer(ulong number, QueryRequest request)
     {
-        if (_runner.BeginQuery(query, out Func<QueryResult>? rest) is not { } answer)
+        Func<QueryResult>? rest = null;
+        if ((ResultIfAbandoned(request) ?? _runner.BeginQuery(request.Query, out rest)) is not { } answer)
         {
-            AnswerBeside(number, rest!);
+            AnswerBeside(number, request, rest!);
         }
         else if (DeferMax is { } limit && _queue.TryPeek(out Job next) && next.Question is not null)
         {
@@ -225,8 +229,11 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    private void AnswerBeside(ulong number, Func<QueryResult> rest) =>
-        _queries.Add(() => Post(ServerInput.Queried(number, rest())));
+    private void AnswerBeside(ulong number, QueryRequest request, Func<QueryResult> rest) => _queries.Add(() =>
+        Post(ServerInput.Queried(number, (_machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null) ?? rest())));
+
+    private static QueryResult? ResultIfAbandoned(QueryRequest request) =>
+        request.IsAbandoned?.Invoke() == true ? new(null, "the caller no longer waits") : null;
 
     private void Post(in ServerInput result)
     {
@@ -304,7 +311,7 @@ internal sealed class ApplyStage : IApplyStage
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,
         ulong? Question,
-        ReadOnlyMemory<byte> Query,
+        QueryRequest? Query,
         SnapshotOp Snapshot,
         ChecksumPoll? Poll = null);
 }

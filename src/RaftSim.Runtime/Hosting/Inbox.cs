@@ -191,16 +191,14 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 
     /// <summary>Ends the use of the server by a thread that has borrowed its inputs.</summary>
     /// <param name="deadline">When the server's thread must wake.</param>
-    /// <param name="wakes">Whether to wake it immediately.</param>
     /// <returns>Whether further inputs wait. Then <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
-    public bool Return(MonoTime deadline, bool wakes)
+    public bool Return(MonoTime deadline)
     {
         _inputs.Forget();
         lock (_gate)
         {
             _isBorrowed = false;
-            _isWoken |= wakes;
-            _deadline = wakes ? default : deadline;
+            _deadline = deadline;
             if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _inputs.HeldUntil) >= _sleepsUntil)
             {
                 return _inputs.IsRoundDue;

@@ -1,9 +1,9 @@
 namespace RaftSim.Runtime;
 
 /// <summary>Registered callbacks. Adding and removing create a new array, so calling them needs no lock.</summary>
-/// <typeparam name="T">The kind of delegate.</typeparam>
+/// <typeparam name="T">The type of the callbacks.</typeparam>
 internal sealed class Observers<T>
-    where T : Delegate
+    where T : class
 {
     private readonly Lock _changing = new();
     private T[] _all = [];

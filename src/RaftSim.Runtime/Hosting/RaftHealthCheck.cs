@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Runtime;
@@ -23,6 +24,8 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
             problem = (reply as ErrorReply)?.Text;
             committed = (reply as RaftConfigurationReply)?.Commit ?? LogIndex.Zero;
             await server.WhenAppliedAsync(committed, patience.Token).ConfigureAwait(false);
+            committed = LogIndex.Zero;
+            problem ??= await ProblemOfVoteAsync((RaftConfigurationReply)reply, patience.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -41,12 +44,31 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         };
         if (problem is null && status.Divergence is { IsFound: true } divergence)
         {
-            // In a tie every server is reported, and a load balancer must not drop them all.
-            HealthStatus health = divergence.IsTie ? HealthStatus.Degraded : context.Registration.FailureStatus;
-            return new(health, $"{server.Name} has diverged: {divergence.Text}", data: data);
+            // In a tie every server is reported, and a load balancer must not drop them all. An upgrade must be able to finish.
+            HealthStatus health =
+                divergence is { IsTie: false, IsOfVersions: false } ? context.Registration.FailureStatus : HealthStatus.Degraded;
+            return new(health, divergence.ReportOn(server.Name), data: data);
         }
 
         return new(problem is null ? HealthStatus.Healthy : context.Registration.FailureStatus, problem, data: data);
+    }
+
+    // A rolling update stops the next server when this one is ready. If this one lacks its vote then, the majority may be lost.
+    private async Task<string?> ProblemOfVoteAsync(RaftConfigurationReply configuration, CancellationToken cancellation)
+    {
+        ServerId own = server.Status.Id;
+        if (configuration.Servers.Any(one => one.Id == own && one.Suffrage == Suffrage.Voter))
+        {
+            return null;
+        }
+
+        ServerReply reply = await server.RequestAsync(new GetAutopilotExplanationRequest(), cancellation).ConfigureAwait(false);
+        return (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(one => one.Id == own) switch
+        {
+            null => (reply as ErrorReply)?.Text ?? $"{server.Name} has not joined the cluster yet",
+            { IsOwedVote: true } waiting => $"{server.Name} has no vote yet: {waiting.Outlook}",
+            _ => null,
+        };
     }
 }
 
@@ -59,9 +81,9 @@ public static class RaftHealthCheckExtensions
     /// <summary>
     /// Adds a check for readiness of the server that <see cref="RaftServerExtensions"/> has added. It is healthy while
     /// a leader with a majority answers this server, and this server has applied everything that was committed when the
-    /// check began. So a load balancer leaves out a server that is cut off, and a rolling update waits until a restarted
-    /// server has caught up. It also fails if the server's state differs from that of the majority. Do not use it for liveness:
-    /// a restart does not bring back a lost majority.
+    /// check began. It must also have its vote, unless autopilot means it to have none. So a load balancer leaves out a server
+    /// that is cut off, and a rolling update waits until a restarted server counts again. The check also fails if the server's
+    /// state differs from that of the majority. Do not use it for liveness: a restart does not bring back a lost majority.
     /// </summary>
     /// <param name="builder">The program's health checks.</param>
     /// <param name="name">The name of the check.</param>

@@ -47,9 +47,13 @@ public sealed class RaftServerOptions
 
     /// <summary>
     /// The folder that holds the server's log. It is created if it does not exist, and only one server at a time can
-    /// use it. With <see langword="null"/> everything is kept in memory and lost when the server stops.
+    /// use it. With <see langword="null"/> everything is kept in memory and lost when the server stops. The server warns of
+    /// that, unless <see cref="Ephemeral"/> is set.
     /// </summary>
     public string? DataFolder { get; set; }
+
+    /// <summary>Whether the server is meant to run without a <see cref="DataFolder"/>. Default: no.</summary>
+    public bool Ephemeral { get; set; }
 
     /// <summary>
     /// The endpoint at which the transport listens; with port 0 the system chooses one. Default: the address of this
@@ -320,6 +324,11 @@ public sealed class RaftServerOptions
             problems.Add("DataFolder \"\": must name a folder, or be null to keep everything in memory");
         }
 
+        if (Ephemeral && DataFolder is not null)
+        {
+            problems.Add($"Ephemeral true: must not be set together with DataFolder \"{DataFolder}\"");
+        }
+
         if (Bind is null)
         {
             problems.Add($"Bind null: {IPEndPointConverter.Rule}");
@@ -375,6 +384,12 @@ public sealed class RaftServerOptions
     /// <inheritdoc cref="TcpTransportOptions.SystemTime"/>
     internal TimeProvider SystemTime { get; set; } = TimeProvider.System;
 
+    /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
+    internal bool RefusesForeignCommands
+    {
+        set => _server = _server with { RefusesForeignCommands = value };
+    }
+
     /// <summary>Returns the settings of the TCP transport.</summary>
     internal TcpTransportOptions ToTcpOptions()
     {
@@ -395,6 +410,7 @@ public sealed class RaftServerOptions
         Join = [.. Join],
         Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
         WallClockOrigin = wallClockOrigin,
+        LogMemoryBytes = LogMemoryBytes,
         SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 }

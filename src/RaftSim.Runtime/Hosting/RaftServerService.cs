@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Runtime;
@@ -14,19 +15,47 @@ namespace RaftSim.Runtime;
 /// the host does what its <see cref="HostOptions.BackgroundServiceExceptionBehavior"/> says. By default it stops, and
 /// the exit code is 1.
 /// </summary>
-internal sealed class RaftServerService(ServerHost server, IOptions<HostOptions> host) : BackgroundService
+internal sealed class RaftServerService(
+    ServerHost server, IOptions<HostOptions> host, IOptions<RaftServerOptions> options, IHostApplicationLifetime lifetime)
+    : BackgroundService, IHostedLifecycleService
 {
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
-        await server.StartAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await server.StartAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (lifetime.ApplicationStopping.IsCancellationRequested)
+        {
+            throw UncaughtFailure.MarkAsStop(e);
+        }
+
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    // Other services stop before this one, and may take long. Meanwhile the server still serves them, but as a follower.
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        if (server.Status is { Role: RaftRole.Leader, Configuration.VoterCount: > 1 })
+        {
+            Task transfer = server.RequestAsync(new TransferLeadershipRequest(null, null), cancellationToken);
+            await transfer.WaitAsync(options.Value.ElectionTimeout.ToTimeSpan(), options.Value.SystemTime, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    // The stop has time limits of its own. Other services may have used up that of the host, which is no failure of the server.
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
-        await server.StopAsync(cancellationToken).ConfigureAwait(false);
+        await server.StopAsync(CancellationToken.None).ConfigureAwait(false);
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -126,7 +155,10 @@ public static class RaftServerExtensions
             provider.GetService<ILoggerFactory>(),
             provider.GetService<IMeterFactory>()));
         services.AddSingleton<IOperator>(provider => provider.GetRequiredService<ServerHost>());
-        services.TryAddSingleton<RaftClient>();
+        services.TryAddSingleton(provider => new RaftClient(provider.GetRequiredService<IOperator>())
+        {
+            Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
+        });
         services.AddHostedService<RaftServerService>();
         return services;
     }

@@ -10,16 +10,22 @@ public sealed partial class ServerHost
 {
     private readonly List<(ulong RequestId, ServerReply Reply)> _replies = [];
     private readonly List<ServerEvent> _events = [];
-    private readonly Observers<Action<ServerEvent>> _observers = new();
+    private readonly Observers<Subscriber> _subscribers = new();
     private readonly Observers<Action> _statusObservers = new();
     private ServerStatus _status = ServerStatus.Unknown;
     private ServerFailedException? _failure;
 
     /// <summary>
-    /// Calls <paramref name="observer"/> with every event from now on, on the server's own thread. It must be quick and
-    /// must not wait for this server. Dispose the result to end the subscription.
+    /// Calls <paramref name="observer"/> with every event from now on, in order and on a thread of its own. The server does not
+    /// wait for it: while 10,000 events are queued, further ones are dropped. Dispose the result to end the subscription.
     /// </summary>
-    public IDisposable Subscribe(Action<ServerEvent> observer) => _observers.Add(observer);
+    public IDisposable Subscribe(Action<ServerEvent> observer)
+    {
+        ArgumentNullException.ThrowIfNull(observer);
+        Subscriber subscriber = new(observer, Name, _logger);
+        subscriber.Registration = _subscribers.Add(subscriber);
+        return subscriber;
+    }
 
     /// <summary>Waits until the server has applied everything up to an index.</summary>
     internal Task WhenAppliedAsync(LogIndex index, CancellationToken cancellationToken) =>
@@ -52,11 +58,7 @@ public sealed partial class ServerHost
                 _pause.Pass();
                 Handle(inputs);
                 WakeWorkers();
-                DeliverEvents();
             }
-
-            // Another thread may have handled the last inputs.
-            DeliverEvents();
         }
         catch (Exception e)
         {
@@ -70,7 +72,7 @@ public sealed partial class ServerHost
     }
 
     // Called by a thread that has posted inputs without waking the loop. If the loop sleeps, this thread handles them
-    // itself. Events are left to the loop, because observers may take locks that this thread holds.
+    // itself.
     private void HandleHere()
     {
         // This thread has work of its own, so it leaves a third round to the loop.
@@ -99,7 +101,7 @@ public sealed partial class ServerHost
             Break(e);
         }
 
-        bool hasMore = _inbox.Return(deadline, wakes: _events.Count > 0);
+        bool hasMore = _inbox.Return(deadline);
         WakeWorkers();
         return hasMore;
     }
@@ -134,6 +136,7 @@ public sealed partial class ServerHost
             _traces.EndRound(raft.Status, tracedAt);
         }
 
+        DeliverEvents();
         DeliverReplies();
         _metrics.EndRound(startedAt);
         if (_node.IsReadyToStop)
@@ -170,7 +173,8 @@ public sealed partial class ServerHost
         if (last.Role != now.Role || last.Term != now.Term || last.Leader != now.Leader || last.Commit != now.Commit
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
             || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
-            || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted)
+            || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
+            || last.IsBehind != raft.IsHoldingCommitted)
         {
             Volatile.Write(ref _status, new ServerStatus
             {
@@ -187,6 +191,7 @@ public sealed partial class ServerHost
                 Commit = now.Commit,
                 Applied = now.Applied,
                 RecordsIndex = _node.State.RecordsIndex,
+                IsBehind = raft.IsHoldingCommitted,
                 Divergence = _node.Divergence,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
@@ -227,20 +232,20 @@ public sealed partial class ServerHost
                 ServerLog.Raised(_eventLogger, Name, serverEvent);
             }
 
-            foreach (Action<ServerEvent> observer in _observers.All)
+            foreach (Subscriber subscriber in _subscribers.All)
             {
-                try
-                {
-                    observer(serverEvent);
-                }
-                catch (Exception e)
-                {
-                    ServerLog.ObserverFailed(_logger, Name, serverEvent.Text, e);
-                }
+                subscriber.Post(serverEvent);
             }
         }
 
         _events.Clear();
+    }
+
+    // What was logged or raised so far must not be overtaken by the program's next step, which may be its end.
+    private async Task FlushOutputAsync()
+    {
+        await Task.WhenAll(_subscribers.All.Select(one => one.Courier.FlushAsync(_options.SystemTime))).ConfigureAwait(false);
+        await _loggers.Courier.FlushAsync(_options.SystemTime).ConfigureAwait(false);
     }
 
     private sealed class Outcomes(ServerHost host) : IServerEvents

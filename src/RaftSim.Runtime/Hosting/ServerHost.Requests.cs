@@ -48,8 +48,9 @@ public sealed partial class ServerHost
     {
         ServerReply reply = await answer.ConfigureAwait(false);
         string engine = _options.Engine?.Name ?? "builtin";
+        bool hasOwnRules = _stateMachine is { HasOwnAccessRules: true };
         return reply is AgentReply agent
-            ? agent with { Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime) }
+            ? agent with { Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasOwnRules) }
             : reply;
     }
 
@@ -71,7 +72,7 @@ public sealed partial class ServerHost
             };
         }
 
-        ServerRequest request = call.Request;
+        ServerRequest request = call.Request is QueryRequest query ? query with { IsAbandoned = call.HasEnded } : call.Request;
         CallRoute route;
         bool isAlone;
         lock (_calling)
@@ -155,6 +156,8 @@ public sealed partial class ServerHost
         public ServerRequest Request { get; } = request;
 
         public ulong Id { get; set; }
+
+        public bool HasEnded() => Task.IsCompleted;
 
         // The answer may come at the same time. The lock ensures that a long-lived token never keeps an answered call.
         public void EndWhenCancelled(CancellationToken token)

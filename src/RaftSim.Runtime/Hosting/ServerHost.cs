@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Server;
 using RaftSim.Storage;
 
@@ -29,7 +28,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
     private readonly RaftServerOptions _options;
     private readonly IStateMachine? _stateMachine;
-    private readonly ILoggerFactory _loggers;
+    private readonly QueuedLoggers _loggers;
     private readonly ILogger _logger;
     private readonly ILogger _eventLogger;
     private readonly TimeProvider _time;
@@ -83,7 +82,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _options = options;
         _stateMachine = stateMachine;
         _time = time ?? options.SystemTime;
-        _loggers = loggers ?? NullLoggerFactory.Instance;
+        _loggers = QueuedLoggers.Of(loggers);
         _logger = _loggers.CreateLogger<ServerHost>();
         _eventLogger = _loggers.CreateLogger(EventLogCategory);
         _parts = parts;
@@ -162,6 +161,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             await StopAsync(CancellationToken.None).ConfigureAwait(false);
             throw;
         }
+
+        await FlushOutputAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -256,6 +257,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             DeferMax = MayGather ? HoldMax : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
+        if (_options is { DataFolder: null, Ephemeral: false })
+        {
+            ServerLog.OnlyInMemory(_logger, Name);
+        }
+
         if (_transport is TcpTransport { Certificates: null } open)
         {
             ServerLog.WarnIfOpen(_eventLogger, Name, open.BoundEndPoint, "TLS (RaftServerOptions.Tls)");
@@ -335,12 +341,14 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         if (_failure is null)
         {
             ServerLog.Stopped(_logger, Name);
+            await FlushOutputAsync().ConfigureAwait(false);
             _started.TrySetException(new ServerFailedException($"{Name} was stopped before it had started"));
             _completion.TrySetResult();
         }
         else
         {
             ServerLog.Failed(_eventLogger, Name, _failure.Message, _failure.InnerException);
+            await FlushOutputAsync().ConfigureAwait(false);
             _started.TrySetException(_failure);
             _completion.TrySetException(_failure);
         }

@@ -29,6 +29,16 @@ internal static partial class ServerLog
         "{Server} is stopping, although its state machine has not returned from a call for {Waited}")]
     public static partial void StillApplying(ILogger logger, string server, Duration waited);
 
+    [LoggerMessage(8, LogLevel.Warning,
+        "{Server} keeps everything in memory, and loses it when it stops: set DataFolder, or set Ephemeral if that is intended")]
+    public static partial void OnlyInMemory(ILogger logger, string server);
+
+    [LoggerMessage(11, LogLevel.Warning, "{Count} log entries were dropped, because the logger failed or was too slow")]
+    public static partial void EntriesLost(ILogger logger, long count);
+
+    [LoggerMessage(12, LogLevel.Warning, "An observer of {Server} was too slow, and has missed {Count} events")]
+    public static partial void EventsLost(ILogger logger, string server, long count);
+
     /// <summary>Warns if other machines can reach a port without protection.</summary>
     /// <param name="logger">The logger.</param>
     /// <param name="server">The name of the server.</param>

@@ -51,13 +51,14 @@ internal sealed record ServerParts(
         }
 
         TcpTransportOptions settings = options.ToTcpOptions();
+        QueuedLoggers queued = QueuedLoggers.Of(loggers);
         TlsCertificates? own = settings.Certificates is null && options.Tls.IsOn
-            ? TlsCertificates.Open(options.Tls, options.Region, loggers)
+            ? TlsCertificates.Open(options.Tls, options.Region, queued)
             : null;
         TcpTransport tcp = new(
             settings with { Certificates = own ?? settings.Certificates },
             received,
-            logger: loggers?.CreateLogger<TcpTransport>())
+            logger: queued.CreateLogger<TcpTransport>())
         {
             OwnCertificates = own,
         };

@@ -51,6 +51,9 @@ public sealed record ServerStatus
     /// <summary>The index at which the records of the cluster last changed; 0 without records.</summary>
     internal LogIndex RecordsIndex { get; init; }
 
+    /// <summary>Whether it holds committed entries back, also those of records, such as for a slow state machine.</summary>
+    internal bool IsBehind { get; init; }
+
     /// <summary>Whether its state was found to differ from that of the others.</summary>
     internal Divergence Divergence { get; init; }
 

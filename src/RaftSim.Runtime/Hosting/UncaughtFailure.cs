@@ -8,6 +8,12 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class UncaughtFailure
 {
+    private const string StopMark = "RaftSim.Stop";
+
+    /// <summary>Marks the end of a start that a signal has interrupted. If that is not caught, the exit code is 0.</summary>
+    public static OperationCanceledException MarkAsStop(OperationCanceledException cause) =>
+        new("the program was stopped during its start", cause, cause.CancellationToken) { Data = { [StopMark] = true } };
+
     /// <summary>Enables this for the whole process. Further calls change nothing.</summary>
     public static void EndWithOneLine()
     {
@@ -20,6 +26,11 @@ internal static class UncaughtFailure
         Exception? failure = e.ExceptionObject is AggregateException all
             ? all.Flatten().InnerExceptions[0]
             : e.ExceptionObject as Exception;
+        if (failure?.Data.Contains(StopMark) == true)
+        {
+            Environment.Exit(0);
+        }
+
         if (failure is ServerFailedException or OptionsValidationException { OptionsType.Name: nameof(RaftServerOptions) })
         {
             Console.Error.WriteLine($"error: {ServerLog.LineOf(failure)}");

@@ -97,8 +97,8 @@ public sealed partial class LocalCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Calls <paramref name="observer"/> with every event of every server from now on, on that server's own thread, so
-    /// possibly for several servers at once: it must be quick and must not wait for a server. Dispose the result to end it.
+    /// Calls <paramref name="observer"/> with every event of every server from now on, possibly for several servers at once.
+    /// No server waits for it, but the other observers of this cluster do. Dispose the result to end the subscription.
     /// </summary>
     public IDisposable Subscribe(Action<LocalServer, ServerEvent> observer) => _observers.Add(observer);
 
@@ -144,6 +144,9 @@ public sealed partial class LocalCluster : IAsyncDisposable
             Bind = _options.Bind(position),
         };
         _options.Configure?.Invoke(server);
+
+        // A local cluster is for tests and demonstrations.
+        server.Ephemeral = server.DataFolder is null;
         return new LocalServer(_options, server, Raised, FollowFailures);
     }
 

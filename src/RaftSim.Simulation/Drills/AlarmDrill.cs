@@ -9,8 +9,8 @@ namespace RaftSim.Simulation.Drills;
 /// </summary>
 internal sealed class AlarmDrill(SimWorld world) : Drill(world)
 {
-    // One for an earlier alarm, one after 5 s, one when the alarm is due, and one more if that was rounded down.
-    private const int TicksMax = 4;
+    // An old leader needs four at most. A new one writes the time more often, at gaps that grow by a quarter each time.
+    private const int TicksMax = 30;
 
     private static readonly Duration _gapMax = Duration.Seconds(5);
 

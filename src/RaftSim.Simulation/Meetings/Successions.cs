@@ -61,7 +61,7 @@ internal sealed class Successions(MeetingPlace place)
         {
             ReasonCode.NewAddress => "will be admitted once it has been silent",
             ReasonCode.SameName => "belongs to the running server",
-            _ => "responds with the same id or address",
+            _ => "which has the same id or address, has been silent",
         };
         place.AwaitReport(Leader, new(EventAction.AddServer, EventPhase.Refused, refusal), why, place.Interval + _soon);
         place.AwaitReport(_follower, new(EventAction.JoinCluster, EventPhase.Refused, ReasonCode.Rejected), why, _soon);

@@ -11,7 +11,7 @@ internal sealed record RecordSet(ImmutableSortedDictionary<string, ClusterRecord
     public static RecordSet None => new(ImmutableSortedDictionary.Create<string, ClusterRecord>(StringComparer.Ordinal));
 
     /// <inheritdoc/>
-    public RecordSet With(ClusterRecord record) => new(Records.SetItem(record.Name, record));
+    public RecordSet With(ClusterRecord record, ulong shift) => new(Records.SetItem(record.Name, record));
 
     /// <inheritdoc/>
     public RecordSet Without(string name) => new(Records.Remove(name));

@@ -78,7 +78,11 @@ public sealed partial class SimWorld
         server.WallClockOrigin = options.WallClockOrigin;
         ITransport transport = Options.TransportOf(server.Number, Network.Transport(server.Number));
         Guard(server, () => server.Node = new ServerNode(
-            options,
+            options with
+            {
+                Raft = options.Raft with { UnloadedEntryAt = index => server.Log.EntryAt(index) },
+                LogMemoryBytes = options.LogMemoryBytes,
+            },
             ReleaseOf(server)?.Filter(transport) ?? transport,
             server.Disk,
             server.Apply,

@@ -119,7 +119,8 @@ internal static class StoredFolder
         .Select(path => $"{Path.GetRelativePath(folder, path)} {File.GetLastWriteTimeUtc(path):O} "
             + Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)))));
 
-    private static LogEntry Configuration(ulong index, params ConfiguredServer[] servers) => new(
+    /// <summary>Creates the entry of a configuration.</summary>
+    public static LogEntry Configuration(ulong index, params ConfiguredServer[] servers) => new(
         new(index), new(index == 1 ? 1u : 3), EntryKind.Configuration,
         WireCodec.Configurations.Encode(new Configuration(servers)));
 

@@ -87,18 +87,29 @@ public sealed class VarLockTests : IDisposable
         Assert.True(wasDone);
     }
 
-    // Goal: a lock that an unanswered attempt may have taken is asked for again under the same id, and a token that may not
-    // read can still lock.
+    // Goal: a lock that an unanswered attempt may have taken is asked for again under the same id.
     [Fact]
     public async Task A_repeated_request_has_the_same_id()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            "403 Permission denied", "500 outcome unknown", "200 {}", "200 {}", "200 {}");
+            "404 variable not found", "500 outcome unknown", "200 {}", "200 {}", "200 {}");
 
         await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
         Assert.Equal(server.Requests[1], server.Requests[2]);
         Assert.True(Is(server.Requests[^1], "release"));
+    }
+
+    // Goal: a token that may not read the variable takes no lock, because that would remove the items.
+    [Fact]
+    public async Task Items_that_cannot_be_read_are_kept()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "403 Permission denied");
+
+        string error = await InProcess.FailAsync(_folder.Path, null, "var", "lock", server.Option, "a", "exit", "3");
+
+        Assert.EndsWith("would otherwise remove its items", error, StringComparison.Ordinal);
+        Assert.StartsWith("GET", Assert.Single(server.Requests), StringComparison.Ordinal);
     }
 
     // Goal: a write between the read and the lock is not undone, and does not count as a lock of another caller.

@@ -63,7 +63,7 @@ public sealed class CallLimitTests : IDisposable
         }
     }
 
-    // Goal: unfinished messages of callers with a token hold 64 MiB together, and a small command still passes.
+    // Goal: unfinished messages of one token hold 32 MiB together, and a large command of another still passes.
     [Theory]
     [InlineData("Query")]
     [InlineData("Pipeline")]
@@ -77,7 +77,7 @@ public sealed class CallLimitTests : IDisposable
         byte[] unfinished = Framed(new byte[MessageBytesMax])[..^1];
         List<Task<StatusCode>> calls =
             [.. Enumerable.Range(0, 18).Select(_ => CallAsync(port, method, Reader, unfinished, isComplete: false))];
-        while (calls.Count > 16)
+        while (calls.Count > 8)
         {
             Task<StatusCode> ended = await Task.WhenAny(calls);
             Assert.Equal(StatusCode.ResourceExhausted, await ended);
@@ -85,7 +85,7 @@ public sealed class CallLimitTests : IDisposable
         }
 
         await using RemoteServer remote = new(port.Url) { Token = Writer };
-        Assert.IsType<CommandReply>(await remote.RequestAsync(new ProposeRequest(new byte[100]), _end.Token));
+        Assert.IsType<CommandReply>(await remote.RequestAsync(new ProposeRequest(new byte[1 << 20]), _end.Token));
         await port.Client.ApplyAsync(new(), GrpcPort.TokenOf(Writer));
         await _end.CancelAsync();
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -59,6 +60,26 @@ public sealed class RaftHealthCheckTests
         Assert.Matches("^s1 has applied the log up to [0-9]+, but [0-9]+ is committed$", behind.Description);
         Assert.Equal(HealthStatus.Healthy, (await waiting.WaitAsync(Quick.SafetyNet)).Status);
         Assert.IsType<CommandReply>(await command.WaitAsync(Quick.SafetyNet));
+    }
+
+    // Goal: a server is not ready while autopilot has yet to promote it. A read replica is ready without a vote.
+    [Fact]
+    public async Task A_server_is_not_ready_without_the_vote_that_it_is_owed()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            1, hub: new LoopbackHub { EncodesMessages = true }, configure: options =>
+            {
+                options.Meta[ServerTraits.NonVoterTag] = options.Name is "s3" ? "1" : "";
+                options.AutopilotReconcileInterval = Duration.Seconds(3_600);
+            });
+        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        LocalServer voter = await cluster.AddServerAsync(), replica = await cluster.AddServerAsync();
+
+        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Servers.Count: 3 });
+
+        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(replica.Host!, Quick.SafetyNet)).Status);
+        Assert.StartsWith(
+            "s2 has no vote yet: will", (await CheckAsync(voter.Host!, Quick.SafetyNet)).Description, StringComparison.Ordinal);
     }
 
     private static IHost Program(Action<RaftServerOptions> configure, TimeSpan timeout)

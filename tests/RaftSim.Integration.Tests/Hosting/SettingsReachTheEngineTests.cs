@@ -12,6 +12,7 @@ public sealed class SettingsReachTheEngineTests : IDisposable
     // The host itself uses these settings.
     private static readonly string[] _ofTheHost =
     [
+        nameof(RaftServerOptions.Ephemeral),
         nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.DataFolder), nameof(RaftServerOptions.Transport),
         nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp), nameof(RaftServerOptions.Certificates),
     ];

@@ -1,4 +1,5 @@
 using System.Buffers;
+using RaftSim.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -52,6 +53,26 @@ public sealed class SlowQueryTests
         }
     }
 
+    // Goal: a query whose caller has gone is not begun, and one that takes too long is not reported as a missing leader.
+    [Fact]
+    public async Task Queries_that_no_caller_waits_for_are_dropped()
+    {
+        using Gate gate = new();
+        await using ServerHost host =
+            Quick.Alone(new InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).WaitAsync(Quick.SafetyNet);
+        Task<ServerReply> first = host.RequestAsync(new QueryRequest(_slow));
+        await gate.WhenReachedAsync(1);
+
+        ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).WaitAsync(Quick.SafetyNet);
+        gate.Open();
+
+        Assert.All(late, static reply => Assert.Equal(
+            "the query timed out: the state machine has not answered within 1s", ErrorText.Of((ErrorReply)reply)));
+        Assert.Equal(2, await AskAsync(host, _inline));
+    }
+
     // Goal: a stop waits for all queries that have begun, including those that have no thread yet. So each can end its
     // transaction, and the state machine can be disposed afterwards.
     [Fact]
@@ -96,6 +117,20 @@ public sealed class SlowQueryTests
 
     private static async Task<long> AskAsync(IOperator server, byte[] query) =>
         BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(Quick.SafetyNet)).Span);
+
+    // Answers each query with the number of all so far.
+    private sealed class InlineQueries(Action pass) : IStateMachine
+    {
+        private long _count;
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) { }
+
+        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+        {
+            pass();
+            result.Write(BitConverter.GetBytes(++_count));
+        }
+    }
 
     private sealed class Counter(Action slowWork) : SimpleStateMachine
     {

@@ -156,7 +156,7 @@ public sealed class KestrelTests : IAsyncLifetime
     public void Connections_are_limited() => Assert.InRange(
         _app.Services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Limits.MaxConcurrentConnections ?? long.MaxValue,
         16,
-        1_024);
+        1_024 + 64);
 
     // Goal: if the port is in use, the start fails with an error that the caller can show, and prints nothing itself.
     [Fact]

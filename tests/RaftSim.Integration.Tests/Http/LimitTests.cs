@@ -11,12 +11,16 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Variables;
+using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests the limits for callers, and the replies when a caller exceeds them.</summary>
 public sealed class LimitTests
 {
+    private const string Regions = "GET /v1/regions HTTP/1.1\r\nHost: test\r\n";
     private const string Put = "PUT /v1/operator/autopilot/configuration HTTP/1.1\r\nHost: test\r\n";
 
     private readonly FakeOperator _cluster = new();
@@ -47,19 +51,48 @@ public sealed class LimitTests
         Assert.Empty(_cluster.Requests);
     }
 
-    // Goal: a connection beyond the limit is closed without a reply, and the earlier one still works.
+    // Goal: idle connections keep no caller out: a new one takes the place of the oldest.
     [Fact]
-    public async Task Connections_beyond_the_limit_are_closed()
+    public async Task A_new_connection_replaces_an_idle_one()
     {
-        await using WebApplication app = await StartAsync(limits => limits.ConnectionsMax = 1);
-        using TcpClient first = await ConnectAsync(app);
-        string reply = await AskAsync(first, "GET /v1/regions HTTP/1.1\r\nHost: test\r\n\r\n", "[\"global\"]");
-        Assert.StartsWith("HTTP/1.1 200 OK", reply, StringComparison.Ordinal);
+        await using WebApplication app = await StartAsync(
+            limits => (limits.ConnectionsMax, limits.RequestTimeout) = (1, Duration.Seconds(3_600)));
+        using TcpClient silent = await ConnectAsync(app), other = await ConnectAsync(app);
+        Task<string>[] ends = [AskAsync(silent, "GET / HTTP/1.1\r\n"), AskAsync(other, "GET / HTTP/1.1\r\n")];
+        await Task.WhenAny(ends);
 
-        Assert.Equal("", await SendAsync(app, ""));
+        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, Regions + "Connection: close\r\n\r\n"), StringComparison.Ordinal);
+        Assert.Equal(["", ""], await Task.WhenAll(ends));
+    }
 
-        reply = await AskAsync(first, "GET /v1/regions HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");
-        Assert.StartsWith("HTTP/1.1 200 OK", reply, StringComparison.Ordinal);
+    // Goal: reads without a token may wait on half of the connections, and all reads on most. Further ones get a status, and
+    // other requests get through.
+    [Fact]
+    public async Task Waiting_reads_leave_room()
+    {
+        const string Token = "a-manager-with-more-than-16-characters";
+        await using ServerHost host = await VariableApiTests.AloneAsync();
+        WaitingServer waiting = new(host);
+        await using WebApplication app = OperatorWebHost.Create(waiting, "127.0.0.1:0", builder =>
+            builder.Services.Configure<OperatorApiOptions>(options =>
+            {
+                (options.Limits.ConnectionsMax, options.Access.Enabled) = (16, true);
+                options.Access.Tokens.Add(new AccessToken { Secret = Token, IsManagement = true });
+            }));
+        app.MapVariables(waiting);
+        await app.StartAsync();
+        foreach ((string token, int count, string refusal) in (IEnumerable<(string, int, string)>)
+            [("", 8, "8 reads without a token are waiting"), (Token, 6, "14 reads are waiting")])
+        {
+            string read = $"GET /v1/vars?index=9 HTTP/1.0\r\nX-Nomad-Token: {token}\r\n\r\n";
+            List<Task<string>> reads = [.. Enumerable.Range(0, count).Select(_ => SendAsync(app, read))];
+            await Task.WhenAll(reads.Select(_ => waiting.NextWaitAsync()));
+
+            Assert.Matches($"^HTTP/1.1 429 [\\s\\S]*{refusal}", await SendAsync(app, read));
+        }
+
+        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, Regions + "Connection: close\r\n\r\n"), StringComparison.Ordinal);
+        await app.StopAsync();
     }
 
     // Goal: a connection on which the caller sends nothing is soon closed, although connections that have served a

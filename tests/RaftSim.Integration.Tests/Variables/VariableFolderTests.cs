@@ -53,6 +53,22 @@ public sealed class VariableFolderTests : IDisposable
         Assert.Equal("[]", (await api.SendAsync("GET", "/v1/vars")).Text.Trim());
     }
 
+    // Goal: raftsim stops at the commands of another program instead of dropping them, and that program still finds its state.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_command_refuses_the_log_of_another_program(string engine)
+    {
+        await WriteAsync(engine, snapshotEntries: 1_000);
+
+        (_, string error) = await InProcess.EndAsync(1, _folder.Path, null, [
+            .. "server --name s1 --data-dir . --http 127.0.0.1:0 --rpc 127.0.0.1:0 --engine".Split(' '), engine]);
+
+        Assert.Contains("error: the log has commands that are not for variables", error, StringComparison.Ordinal);
+        await using ServerHost owner = Open(engine, new Other(), snapshotEntries: 1_000);
+        await owner.StartAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(9, BitConverter.ToInt64((await new RaftClient(owner).ApplyAsync(VersionedMachine.Add)).Span));
+    }
+
     // Goal: the snapshot of another program is refused, and that program still finds its state.
     [Theory]
     [ClassData(typeof(Engines))]

@@ -1,6 +1,8 @@
 using RaftSim.Autopilot;
 using RaftSim.Conformance;
+using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
@@ -10,7 +12,7 @@ public sealed class ChecksumTests
     private static readonly Duration _minute = Duration.Seconds(60);
 
     // Goal: the leader and a follower are named within a minute, by answers or by the state, in a busy or an idle cluster. The
-    // server stays a voter, and the comparison writes no entry.
+    // server stays a voter but not the leader, and the comparison writes no entry.
     [Theory]
     [InlineData(true, true, true)]
     [InlineData(true, false, false)]
@@ -30,7 +32,8 @@ public sealed class ChecksumTests
         }
 
         Assert.Equal([wrong], Reported(world));
-        Assert.Equal(before + (isBusy ? 60UL : 0), world.Committed);
+        Assert.NotEqual(wrong, world.Leader);
+        Assert.Equal(before + (isBusy ? 60UL : 0) + (isLeader ? 1UL : 0), world.Committed);
         Assert.False(world.Node(wrong).Divergence.IsTie);
         Assert.Equal((false, 0, 3), (State(world).Healthy, State(world).FailureTolerance, State(world).Voters.Count));
     }
@@ -55,6 +58,9 @@ public sealed class ChecksumTests
         world.Propose(0, VersionedMachine.Twice);
         Write(world, 12);
         Assert.True(world.RunUntil(() => Reported(world) is [2], _minute));
+        Assert.Matches(
+            "^s2 .*its CodeVersion 1 answers differently from CodeVersion 2 .*finish the upgrade",
+            world.Node(2).Divergence.ReportOn("s2"));
 
         world.Kill(0);
         world.Restart(0);
@@ -66,6 +72,22 @@ public sealed class ChecksumTests
         world.Restart(2);
         world.RunFor(_minute);
         Assert.Equal((true, 3), (State(world).Healthy, State(world).Voters.Count));
+    }
+
+    // Goal: a leader that differs and has no successor gives an operator no copy of its state.
+    [Fact]
+    public void A_leader_that_differs_keeps_its_state_to_itself()
+    {
+        SimWorld world = Start(3, hasChecksum: true);
+        int wrong = world.Leader!.Value;
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message.Raft is { Kind: RaftMessageKind.TimeoutNow } ? Verdict.Drop : Verdict.Keep;
+        Drift(world, wrong);
+        Assert.True(world.RunUntil(() => world.Node(wrong).Divergence.IsFound, _minute));
+
+        ErrorReply refusal = world.Ask<ErrorReply>(wrong, new SaveSnapshotRequest(Stale: false));
+
+        Assert.EndsWith("differs from that of the majority", refusal.Text, StringComparison.Ordinal);
     }
 
     // Goal: without a majority for any state, all servers are reported, none loses its vote, and writes continue.

@@ -53,6 +53,25 @@ public sealed class ClusterTimeTests
         Assert.Equal(last, world.Committed);
     }
 
+    // Goal: time passes although leadership moves again and again, however short the terms are.
+    [Theory]
+    [InlineData(4_000)]
+    [InlineData(400)]
+    public void An_alarm_rings_while_leadership_moves(int termMillis)
+    {
+        List<AlarmMachine.Alarm> rings = [];
+        SimWorld world = new(1, 3, new() { StateMachine = () => new AlarmMachine(rings.Add) });
+        world.RunFor(Duration.Seconds(8));
+        world.Request(0, new ProposeRequest(AlarmMachine.Set(20_000)));
+        for (Duration end = world.Now + Duration.Seconds(30); world.Now < end;)
+        {
+            world.RunFor(Duration.Milliseconds(termMillis));
+            world.Request(0, new TransferLeadershipRequest(null, null));
+        }
+
+        Assert.Equal(3, rings.Count);
+    }
+
     // Goal: a state machine that waits from its first moment is woken, although no command ever comes.
     [Fact]
     public void The_empty_state_is_woken()

@@ -1,6 +1,7 @@
 using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Recovery;
 using RaftSim.Simulation.Tests.Worlds;
 
@@ -55,10 +56,9 @@ public sealed class StateOnDiskTests
         Assert.False(Directory.Exists(counter.Folder));
     }
 
-    // Goal: after a start from a state that is ahead of the log, the log stays until a stub replaces it. So the tools can read
-    // the folder even if a full disk delays the stub.
+    // Goal: no crash leaves a state ahead of the server's own log, which is all that the tools for a stopped server can see.
     [Fact]
-    public void A_log_that_the_state_has_overtaken_waits_for_the_stub()
+    public void A_state_waits_for_its_own_log()
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions { StateMachine = () => new DiskTallyMachine(Duration.Zero) });
         int leader = world.AwaitLeader();
@@ -68,16 +68,33 @@ public sealed class StateOnDiskTests
         world.Commit(leader, "nor is this");
         world.RunFor(Duration.Seconds(3));
         world.Crash(follower);
-        world.FillDisk(follower, isFull: true);
+        world.Isolate(follower);
+        LogIndex stored = new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.State.LastIndex;
 
         world.Restart(follower);
         world.RunFor(Duration.Seconds(3));
 
-        Assert.NotEqual(LogIndex.Zero, world.Status(follower).LogStart.Index);
-        Assert.Null(new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
-        world.FillDisk(follower, isFull: false);
-        world.Commit(leader, "written");
-        Assert.True(world.RunUntil(() => world.Status(follower).DurableIndex >= world.Committed, Duration.Seconds(15)));
+        Assert.Equal((LogIndex.Zero, stored), (world.Status(follower).LogStart.Index, world.Status(follower).LastIndex));
+    }
+
+    // Goal: no restore begins while a voter needs a snapshot, because it could get none until the restore has ended.
+    [Fact]
+    public void A_restore_waits_for_voters_that_need_a_snapshot()
+    {
+        SimWorld world = new(seed: 1, servers: 3, new SimOptions
+        {
+            StateMachine = () => new DiskTallyMachine(Duration.Zero),
+            Configure = (_, options) => options with { SnapshotEntries = 5, TrailingEntries = 0, ReconciliationEnabled = false },
+        });
+        int leader = world.AwaitLeader();
+        world.RunFor(Duration.Seconds(3));
+        world.Crash(world.Next(leader));
+        Enumerable.Range(0, 60).ToList().ForEach(_ => world.Commit(leader, "add"));
+        world.RunFor(Duration.Seconds(3));
+
+        ErrorReply refusal = world.Ask<ErrorReply>(leader, ReleaseFaults.BeginRestore(100));
+
+        Assert.Contains($"s{world.Next(leader)} may need a snapshot", refusal.Text, StringComparison.Ordinal);
     }
 
     // Goal: a correct store with real files passes under all faults, and leaves no folder behind.

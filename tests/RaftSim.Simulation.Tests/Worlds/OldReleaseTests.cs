@@ -48,6 +48,23 @@ public sealed class OldReleaseTests
         Assert.True(isUpgradedInTime);
     }
 
+    // Goal: a server that lacks the cluster time is not admitted once the others use it, but after its upgrade it is.
+    [Fact]
+    public void An_old_server_does_not_return_to_an_upgraded_cluster()
+    {
+        SimWorld world = Mixed(level: 1);
+        world.Kill(2);
+        world.Await(() => world.Members() == 2, "the removal");
+        world.Commit(0, "starts the time");
+
+        world.Restart(2);
+        world.RunFor(Duration.Seconds(20));
+
+        Assert.Equal(2, world.Members());
+        world.UpgradeStateMachine(2);
+        world.Await(() => world.Members() == 3, "the admission");
+    }
+
     // Goal: features that never begin to work are reported.
     [Fact]
     public void A_feature_that_stays_refused_is_reported()

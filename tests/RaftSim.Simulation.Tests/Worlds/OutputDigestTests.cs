@@ -40,8 +40,11 @@ public sealed class OutputDigestTests
         ServerEvent happened = new(ServerEventKind.Membership, "text", new("s1"), new(1));
 
         Assert.Equal(["ServerEvent.Text"], Ignored([happened], static one => OutputDigest.Of(one)));
+
+        // Neither reply has an index that could be shifted.
         Assert.Equal(
-            ["JoinReply.Error", "JoinReply.Warning"], Ignored([asked.Reply!, new JoinReply(1, "a", "b")], OutputDigest.Of));
+            ["JoinReply.Error", "JoinReply.Warning", "ServerReply.IndexShift"],
+            Ignored([asked.Reply!, new JoinReply(1, "a", "b")], OutputDigest.Of));
     }
 
     // Goal: the world's hash uses the digest. A server's tags travel only in messages that are not Raft's.

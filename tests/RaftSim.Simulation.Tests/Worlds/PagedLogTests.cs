@@ -53,6 +53,36 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => world.Leader is int next && next != leader, _patience));
     }
 
+    // Goal: an idle leader whose disk hangs makes way for one that can give a follower its old entries.
+    [Fact]
+    public void An_idle_leader_with_a_hanging_disk_is_replaced()
+    {
+        SimWorld world = WorldOf(new SimOptions(), static options => options with { ReconciliationEnabled = false });
+        int leader = world.AwaitLeader();
+        int follower = (leader + 1) % 3;
+        world.Crash(follower);
+        Write(world, leader);
+        world.RunFor(Duration.Seconds(3));
+        world.StallDisk(leader, Duration.Seconds(600));
+
+        world.Restart(follower);
+
+        Assert.True(world.RunUntil(() => CountOf(world, follower) == Commands, _patience));
+    }
+
+    // Goal: a program can read every entry of a simulated server, as it could when the whole log was in memory.
+    [Fact]
+    public void Entries_on_the_disk_can_be_read()
+    {
+        SimWorld world = WorldOf(new SimOptions());
+        int leader = world.AwaitLeader();
+        LogIndex first = Write(world, leader)[0];
+
+        Assert.True(first < world.Node(leader).Raft!.UnloadedThrough);
+        LogEntry entry = world.Node(leader).Raft!.EntryAt(first);
+        Assert.Equal((first, EntryKind.Command), (entry.Index, entry.Kind));
+    }
+
     // Goal: servers start without loading their logs, and the first read still sees every command.
     [Fact]
     public void A_read_after_a_restart_waits_until_the_log_is_applied()

@@ -44,27 +44,32 @@ public sealed class SnapshotScheduleTests
         }
     }
 
-    // Goal: a follower catches up although many snapshots become due while it fetches one, and then snapshots continue.
-    [Fact]
-    public void A_follower_that_fetches_slowly_catches_up_under_writes()
+    // Goal: a follower catches up although many snapshots become due while it fetches one, and then snapshots continue. That
+    // holds even if many times the snapshot's size is written meanwhile.
+    [Theory]
+    [InlineData(8, 40_000)]
+    [InlineData(20_000, 4_000_000)]
+    public void A_follower_that_fetches_slowly_catches_up_under_writes(int commandBytes, int bytesPerSecond)
     {
         SimWorld world = WorldOf(servers: 3, stateBytes: 200_000, options =>
-            options with { SnapshotEntries = 10, TrailingEntries = 5, SnapshotChunkBytes = 4_096 });
+            options with { SnapshotEntries = 10, SnapshotBytes = 100_000, TrailingEntries = 5, SnapshotChunkBytes = 4_096 });
         int leader = world.AwaitLeader();
         int follower = (leader + 1) % 3;
         world.Crash(follower);
         Write(world, 30, bytes: 8);
         LogIndex missed = world.Committed;
-        world.LimitLink(leader, follower, bytesPerSecond: 40_000);
+        world.At(leader).Disk.ReportedFreeBytes = 1L << 30;
+        world.LimitLink(leader, follower, bytesPerSecond);
+        world.SlowLink(leader, follower, times: commandBytes > 8 ? 300 : 1);
         world.Restart(follower);
 
         for (int i = 0; i < 500; i++)
         {
-            world.Propose(leader, new byte[8]);
+            world.Propose(leader, new byte[commandBytes]);
             world.RunFor(Duration.Milliseconds(50));
         }
 
-        Assert.InRange(world.Committed - world.Status(follower).LastIndex, 0UL, 5UL);
+        Assert.InRange(world.Committed - world.Status(follower).LastIndex, 0UL, commandBytes > 8 ? 50UL : 5UL);
         Assert.True(world.Status(leader).LogStart.Index > missed + 400);
     }
 

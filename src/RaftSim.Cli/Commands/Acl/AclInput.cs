@@ -13,7 +13,7 @@ internal static class AclInput
     {
         try
         {
-            using StreamReader? opened = file is "-" ? null : Open(Path.GetFullPath(file, terminal.Folder));
+            using StreamReader? opened = file is "-" ? null : Open(OptionFile.PathOf(file, terminal.Folder));
             char[] text = new char[LengthMax + 1];
             int length = (opened ?? terminal.In).ReadBlock(text);
             return length <= LengthMax ? Clean(new(text, 0, length)) : throw new IOException("must be at most 1 MiB");

@@ -104,7 +104,7 @@ internal static class EvaluationRun
     {
         try
         {
-            return File.OpenText(Path.GetFullPath(file, folder));
+            return File.OpenText(OptionFile.PathOf(file, folder));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

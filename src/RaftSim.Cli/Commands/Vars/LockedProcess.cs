@@ -1,48 +1,38 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Threading.Channels;
 
 namespace RaftSim.Cli.Commands.Vars;
 
 /// <summary>
 /// The command of <c>var lock</c>, with all processes that it starts. It shares the terminal and the process group of this
-/// program, so that it can read input, and gets the signals that this program gets.
+/// program, so that it can read input. Each signal for this program reaches it once.
 /// </summary>
-internal sealed class LockedProcess : IDisposable
+internal sealed class LockedProcess : IAsyncDisposable
 {
+    // A command may tidy up its terminal before it stops. One that has not stopped after 5 s has refused.
+    private const int PausePolls = 250;
+
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(20);
 
     private readonly Terminal _terminal;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted = new();
+    private readonly Channel<int> _caught = Channel.CreateUnbounded<int>();
     private readonly List<IDisposable> _registrations = [];
-    private readonly bool _adoptsOrphans;
+    private GroupWitness? _witness;
+    private Task _passing = Task.CompletedTask;
+    private bool _adoptsOrphans;
     private Process? _child;
     private int _signal;
 
-    /// <summary>Starts to catch signals.</summary>
-    public LockedProcess(Terminal terminal)
-    {
-        _terminal = terminal;
+    // Whether a signal has asked for a pause since the last SIGCONT, and whether this program has stopped all processes for it.
+    private bool _mayPause;
+    private bool _hasPaused;
 
-        // Inside another program, the signals and the other children of the process are not ours.
-        if (!terminal.IsOfProcess)
-        {
-            _registrations.Add(terminal.CatchInterruption().Register(() => Pass(Posix.Terminate)));
-            return;
-        }
-
-        Catch(PosixSignal.SIGHUP, Posix.HangUp);
-        Catch(PosixSignal.SIGINT, Posix.Interrupt);
-        Catch(PosixSignal.SIGQUIT, Posix.Quit);
-        Catch(PosixSignal.SIGTERM, Posix.Terminate);
-        Posix.LetChildrenGetPipeSignal();
-        _adoptsOrphans = Posix.AdoptOrphans();
-        if (_adoptsOrphans && OperatingSystem.IsLinux())
-        {
-            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGCHLD, _ => Living()));
-        }
-    }
+    /// <summary>Prepares a command. Signals are caught after <see cref="CatchSignalsAsync"/>.</summary>
+    public LockedProcess(Terminal terminal) => _terminal = terminal;
 
     /// <summary>Cancelled by a signal that arrives before the command has started.</summary>
     public CancellationToken Interrupted => _interrupted.Token;
@@ -50,11 +40,34 @@ internal sealed class LockedProcess : IDisposable
     /// <summary>The exit code that a shell reports for a program which that signal has ended.</summary>
     public int InterruptedCode => 128 + _signal;
 
-    /// <summary>Starts the command. The task ends with it; after a signal, only once its children have ended, too.</summary>
-    public Task<int> RunAsync(string[] command, bool usesShell)
+    /// <summary>Starts to catch signals.</summary>
+    public async Task CatchSignalsAsync()
     {
-        ProcessStartInfo start = StartOf(command, usesShell);
-        start.WorkingDirectory = _terminal.Folder;
+        // Inside another program, the signals and the other children of the process are not ours.
+        int[] signals = _terminal.IsOfProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
+        if (!_terminal.IsOfProcess)
+        {
+            _registrations.Add(_terminal.CatchInterruption().Register(() => Note(Signals.Terminate)));
+        }
+        else if (!OperatingSystem.IsWindows())
+        {
+            Signals.LetChildrenGetBrokenPipe();
+            Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
+            signals = [.. signals, .. Signals.Foreign, .. Signals.Aborting, .. Signals.Pausing, Signals.WindowChange];
+            _witness = new(signals);
+            await _witness.HasSeenAsync(0);
+            _adoptsOrphans = Posix.AdoptOrphans();
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.Child, _ => Living()));
+            _registrations.Add(Signals.Catch(Signals.Continue, Resume));
+        }
+
+        _registrations.AddRange(signals.Select(signal => Signals.Catch(signal, () => Note(signal))));
+        _passing = PassAllAsync();
+    }
+
+    /// <summary>Starts the command. The task ends with it; after a signal, only once its children have ended, too.</summary>
+    public Task<int> RunAsync(ProcessStartInfo start)
+    {
         lock (_gate)
         {
             Interrupted.ThrowIfCancellationRequested();
@@ -83,57 +96,40 @@ internal sealed class LockedProcess : IDisposable
             return;
         }
 
-        Send(Posix.Terminate);
+        SendToAll(Signals.Terminate);
         using CancellationTokenSource over = new(grace, _terminal.Time);
         await WaitForAllAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-        // A process may start another one just before it is killed.
-        HashSet<int> killed = [];
-        while (Living().Where(killed.Add).ToList() is { Count: > 0 } more)
-        {
-            more.ForEach(static id => Posix.Signal(id, Posix.Kill));
-        }
-
+        SendToAll(Signals.Kill);
         await WaitForAllAsync(CancellationToken.None);
     }
 
     /// <inheritdoc/>
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
         _registrations.ForEach(static registration => registration.Dispose());
+        _caught.Writer.Complete();
+        await _passing;
         lock (_gate)
         {
+            _witness?.Dispose();
             _child?.Dispose();
             _child = null;
 
             // A signal that is still on its way must not use the source.
-            _signal = Posix.Kill;
+            _signal = Signals.Kill;
             _interrupted.Dispose();
         }
     }
-
-    private ProcessStartInfo StartOf(string[] command, bool usesShell) => (OperatingSystem.IsWindows(), usesShell) switch
-    {
-        (true, true) => WindowsShell.StartOf(string.Join(' ', command), _terminal),
-        (true, false) => new(command[0], command[1..]),
-        (false, true) => new(_terminal.Variable("SHELL") ?? "/bin/sh", ["-c", string.Join(' ', command)]),
-
-        // .NET would look for the program in its own and in the current folder before PATH.
-        (false, false) => new("/bin/sh", ["-c", "exec \"$@\"", "raftsim", .. command]),
-    };
 
     private async Task<int> WaitAsync(Process child)
     {
         await child.WaitForExitAsync();
         int code = child.ExitCode;
-        if (Volatile.Read(ref _signal) is not 0 and int signal)
-        {
-            // A shell starts background commands with SIGINT and SIGQUIT ignored.
-            if (signal != Posix.Terminate)
-            {
-                Send(Posix.Terminate);
-            }
 
+        // A signal for the whole group may have ended the command before this program has got it.
+        if (Volatile.Read(ref _signal) != 0 || code > 128)
+        {
+            SendToAll(Signals.Terminate);
             await WaitForAllAsync(CancellationToken.None);
         }
 
@@ -148,28 +144,84 @@ internal sealed class LockedProcess : IDisposable
         }
     }
 
-    private void Catch(PosixSignal signal, int number) => _registrations.Add(PosixSignalRegistration.Create(signal, context =>
-    {
-        context.Cancel = true;
-        Pass(number);
-    }));
-
-    private void Pass(int signal)
+    private void Note(int signal)
     {
         lock (_gate)
         {
-            bool isFirst = _signal == 0;
-            _signal = signal;
-            if (_child is null && isFirst)
+            if (Signals.Pausing.Contains(signal))
             {
-                _ = _interrupted.CancelAsync();
+                _mayPause = true;
+            }
+            else if (signal != Signals.WindowChange)
+            {
+                _ = _child is null && _signal == 0 ? _interrupted.CancelAsync() : null;
+                _signal = signal;
+            }
+        }
+
+        _caught.Writer.TryWrite(signal);
+    }
+
+    private async Task PassAllAsync()
+    {
+        await foreach (int signal in _caught.Reader.ReadAllAsync())
+        {
+            bool isOfGroup = _witness is not null && await _witness.HasSeenAsync(signal);
+            lock (_gate)
+            {
+                List<int> receivers = _child is { HasExited: false } ? [_child.Id] : Living();
+                receivers.RemoveAll(id => isOfGroup && Posix.IsInOwnGroup(id));
+                receivers.ForEach(id => Signals.Send(id, signal));
             }
 
-            Send(signal);
+            _ = Signals.Pausing.Contains(signal) ? PauseWithCommandAsync() : null;
         }
     }
 
-    private void Send(int signal) => Living().ForEach(id => Posix.Signal(id, signal));
+    // A stopped program renews no lock. So this one stops only after the command, and takes all other processes with it.
+    private async Task PauseWithCommandAsync()
+    {
+        for (int poll = 0; poll < PausePolls && Volatile.Read(ref _mayPause); poll++)
+        {
+            lock (_gate)
+            {
+                if (_mayPause && (_child is null || Posix.IsStopped(_child.Id)))
+                {
+                    (_mayPause, _hasPaused) = (false, true);
+                    SendToAll(Signals.Stop);
+                    Signals.Send(Environment.ProcessId, Signals.Stop);
+                    return;
+                }
+            }
+
+            await Task.Delay(_poll, _terminal.Time);
+        }
+    }
+
+    private void Resume()
+    {
+        lock (_gate)
+        {
+            List<int> stopped = Living().FindAll(id => _hasPaused || id == _child!.Id);
+            (_mayPause, _hasPaused) = (false, false);
+            stopped.AddRange(_child is null ? [] : [_witness!.Id]);
+            stopped.ForEach(static id => Signals.Send(id, Signals.Continue));
+        }
+    }
+
+    // A process may start another one just before it is stopped or killed. It may also start some to clean up after SIGTERM.
+    private void SendToAll(int signal)
+    {
+        HashSet<int> reached = [];
+        while (Living().FindAll(reached.Add) is { Count: > 0 } more)
+        {
+            more.ForEach(id => Signals.Send(id, signal));
+            if (signal == Signals.Terminate)
+            {
+                return;
+            }
+        }
+    }
 
     private List<int> Living()
     {
@@ -178,7 +230,7 @@ internal sealed class LockedProcess : IDisposable
             return _child switch
             {
                 null => [],
-                _ when _adoptsOrphans => Posix.Descendants(awaited: _child.Id),
+                _ when _adoptsOrphans => Posix.Descendants(_child.Id, _witness!.Id).FindAll(id => id != _witness.Id),
                 _ => _child.HasExited ? [] : [_child.Id],
             };
         }

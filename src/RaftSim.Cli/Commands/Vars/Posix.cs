@@ -6,44 +6,23 @@ namespace RaftSim.Cli.Commands.Vars;
 /// <summary>What the <c>var</c> commands need from the operating system, and .NET lacks. On Windows it does nothing.</summary>
 internal static partial class Posix
 {
-    /// <summary>SIGHUP. These numbers are the same on Linux and macOS.</summary>
-    public const int HangUp = 1;
-
-    /// <summary>SIGINT.</summary>
-    public const int Interrupt = 2;
-
-    /// <summary>SIGQUIT.</summary>
-    public const int Quit = 3;
-
-    /// <summary>SIGKILL.</summary>
-    public const int Kill = 9;
-
-    /// <summary>SIGTERM.</summary>
-    public const int Terminate = 15;
-
-    private const int BrokenPipe = 13;
     private const int SetChildSubreaper = 36;
     private const int NoHang = 1;
     private const short ErrorOrHangUp = 8 | 16;
-
-    /// <summary>Sends a signal, unless the process has ended.</summary>
-    public static void Signal(int process, int signal) => _ = OperatingSystem.IsWindows() ? 0 : SendSignal(process, signal);
 
     /// <summary>Makes this process the parent of each descendant whose own parent ends. Returns whether it worked.</summary>
     public static bool AdoptOrphans() =>
         OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Control(SetChildSubreaper, 1, 0, 0, 0) == 0;
 
-    /// <summary>
-    /// .NET ignores SIGPIPE, and children would inherit that, so that <c>yes | head</c> fails. A handler is not inherited, so
-    /// this sets one that does nothing.
-    /// </summary>
-    public static void LetChildrenGetPipeSignal()
+    /// <summary>Whether a process is in the group of this one, and so gets the same signals from a terminal or a shell.</summary>
+    public static bool IsInOwnGroup(int process) => GroupOf(process) == GroupOf(0);
+
+    /// <summary>Whether a signal has stopped a child of this process.</summary>
+    public static bool IsStopped(int child)
     {
-        if (!OperatingSystem.IsWindows()
-            && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out nint idle))
-        {
-            _ = SetHandler(BrokenPipe, idle);
-        }
+        // P_PID, and WNOHANG, WSTOPPED and WNOWAIT. The result begins with a signal's number, which is 0 if nothing was found.
+        int[] result = new int[32];
+        return WaitFor(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
     }
 
     /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
@@ -54,8 +33,8 @@ internal static partial class Posix
     }
 
     /// <summary>Returns the living descendants of this process on Linux, and collects the adopted ones that have ended.</summary>
-    /// <param name="awaited">The child whose exit code .NET collects.</param>
-    public static List<int> Descendants(int awaited)
+    /// <param name="awaited">The children whose exit codes .NET collects.</param>
+    public static List<int> Descendants(params int[] awaited)
     {
         ILookup<int, (int Id, int Parent, bool HasEnded)> children =
             Directory.GetDirectories("/proc").SelectMany(Describe).ToLookup(static process => process.Parent);
@@ -68,7 +47,7 @@ internal static partial class Posix
                 {
                     found.Add(id);
                 }
-                else if (i == 0 && id != awaited)
+                else if (i == 0 && !awaited.Contains(id))
                 {
                     _ = Collect(id, 0, NoHang);
                 }
@@ -94,11 +73,11 @@ internal static partial class Posix
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int process, int signal);
+    [LibraryImport("libc", EntryPoint = "getpgid")]
+    private static partial int GroupOf(int process);
 
-    [LibraryImport("libc", EntryPoint = "signal")]
-    private static partial nint SetHandler(int signal, nint handler);
+    [LibraryImport("libc", EntryPoint = "waitid")]
+    private static partial int WaitFor(int kind, int process, [Out] int[] result, int options);
 
     [LibraryImport("libc", EntryPoint = "prctl")]
     private static partial int Control(int option, nuint first, nuint second, nuint third, nuint fourth);

@@ -20,7 +20,9 @@ internal sealed partial class VarClient(ParseResult parsed, Terminal terminal) :
     /// <summary>The timestamp at which the last attempt began.</summary>
     public long LastSent { get; private set; }
 
-    [GeneratedRegex("No cluster leader|Not ready to serve| is not running$", RegexOptions.None, matchTimeoutMilliseconds: -1)]
+    [GeneratedRegex(
+        "No cluster leader|Not ready to serve|the query timed out| is not running$", RegexOptions.None,
+        matchTimeoutMilliseconds: -1)]
     private static partial Regex NothingDone { get; }
 
     // The first two are RaftSim's texts, the others Nomad's.
@@ -33,7 +35,8 @@ internal sealed partial class VarClient(ParseResult parsed, Terminal terminal) :
     public static string PathOf(string? path) => "/v1/var/" + path;
 
     /// <summary>Whether the same request may succeed later.</summary>
-    public static bool IsPassing(ApiReply reply) => reply.Status is ApiReply.NotSent or ApiReply.Lost or (>= 502 and <= 504)
+    public static bool IsPassing(ApiReply reply) =>
+        reply.Status is ApiReply.NotSent or ApiReply.Lost or 429 or (>= 502 and <= 504)
         || (reply.Status is 500 && (NothingDone.IsMatch(reply.Body) || MaybeDone.IsMatch(reply.Body)));
 
     /// <summary>Returns the variable in the reply to a read, or <see langword="null"/> if there is no such variable.</summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftSim.Cli.Commands.Vars;
 
 /// <summary>
@@ -63,7 +65,9 @@ internal sealed class VarLock
     /// <summary>Runs the command under the lock, and returns its exit code.</summary>
     public async Task<int> RunAsync()
     {
-        using LockedProcess child = new(_run.Terminal);
+        ProcessStartInfo start = await CommandStart.OfAsync(_command, _run.Options.Flag("shell"), _run.Terminal);
+        await using LockedProcess child = new(_run.Terminal);
+        await child.CatchSignalsAsync();
         try
         {
             if (!await AcquireAsync(child.Interrupted))
@@ -72,7 +76,7 @@ internal sealed class VarLock
             }
 
             _run.Options.Explain($"Holding the lock; running: {string.Join(' ', _command)}");
-            return await HoldAsync(child, child.RunAsync(_command, _run.Options.Flag("shell")));
+            return await HoldAsync(child, child.RunAsync(start));
         }
         catch (OperationCanceledException) when (child.Interrupted.IsCancellationRequested)
         {
@@ -94,6 +98,12 @@ internal sealed class VarLock
             bool isFirst = seen is null;
             Retries retries = _retries with { Attempt = limit, Total = limit + _retries.Total };
             seen = await Client.SendAsync(HttpMethod.Get, _path + query, null, retries, interrupted);
+            if (seen.Status is 403 && _wanted.Items is null)
+            {
+                throw UsageException.Whole($"{Failure}{seen.Problem}: the token must be able to read \"{_wanted.Path}\", "
+                    + "because taking the lock would otherwise remove its items");
+            }
+
             VarData? stored = seen.Status is 403 ? null : Client.Found(seen, Failure);
             Attempt attempt = await TryAcquireAsync(stored, interrupted);
             if (attempt is Attempt.Held)

@@ -42,7 +42,7 @@ internal sealed record WhatIfSubject(string Source, string Text)
             return new("", "");
         }
 
-        if (OptionFile.Use("what-if", named, terminal.Folder, File.Exists))
+        if (terminal.Folder is "" ? File.Exists(named) : OptionFile.Use("what-if", named, terminal.Folder, File.Exists))
         {
             return new(named, OptionFile.Use("what-if", named, terminal.Folder, File.ReadAllText));
         }

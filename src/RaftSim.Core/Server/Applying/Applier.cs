@@ -21,6 +21,7 @@ internal sealed class Applier
     private readonly WireDecoder _decoder = new();
     private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _resultsWanted = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
+    private string? _foreign;
     private bool _isApplying;
     private LogIndex _lastHandedOver;
     private LogIndex _applied;
@@ -69,11 +70,11 @@ internal sealed class Applier
     /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
     public bool IsAdopting => _adopting is not null;
 
-    /// <summary>Why the server must stop, if its state machine is too old. Nothing is applied after that.</summary>
+    /// <summary>Why the server must stop, if its state machine is too old or foreign. Nothing is applied after that.</summary>
     public string? Outdated => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
         ? $"{_self.Options.Name} has version {_self.CodeVersion} of the state machine, but the cluster has used version "
             + $"{State.UsedVersion}: upgrade this server"
-        : null;
+        : _foreign;
 
     /// <summary>Handles committed entries, in log order. <see cref="Flush"/> must follow.</summary>
     public void Commit(ReadOnlySpan<LogEntry> entries)
@@ -251,6 +252,11 @@ internal sealed class Applier
         }
 
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
+        if (effect == CommandEffect.ForStateMachine)
+        {
+            CheckOwner(forStateMachine);
+        }
+
         if (Outdated is not null)
         {
             return;
@@ -258,7 +264,6 @@ internal sealed class Applier
 
         if (effect == CommandEffect.ForStateMachine)
         {
-            ReportIfIgnored(forStateMachine);
             HandOver(forStateMachine, pending);
             if (command is RestoreCommand step)
             {
@@ -281,7 +286,7 @@ internal sealed class Applier
             _callers.Complete(pending, effect switch
             {
                 CommandEffect.RestoreRefused => Restores.Gone,
-                CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index),
+                CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
                 CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
                 _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
             });
@@ -289,15 +294,23 @@ internal sealed class Applier
     }
 
     // The folder may be that of another program.
-    private void ReportIfIgnored(in AppliedEntry entry)
+    private void CheckOwner(in AppliedEntry entry)
     {
-        if (!entry.RequiresVersion && _self.Machine is { IsAddedLater: true } added
-            && SessionMachine.IsForMachine(entry, default))
+        if (entry.RequiresVersion || _self.Machine is not { IsAddedLater: true } added
+            || !SessionMachine.IsForMachine(entry, default))
         {
-            _events.RefuseOnce(EventAction.None, ReasonCode.CommandRefused,
-                $"the log has commands that are not for {added.SnapshotName}: they are ignored, as by a server without a state "
-                + "machine, and the next snapshot drops them", default);
+            return;
         }
+
+        string problem = $"the log has commands that are not for {added.SnapshotName}";
+        if (_self.Options.RefusesForeignCommands)
+        {
+            _foreign = $"{problem}, at index {entry.Index}: start the program that has written them, or use another data folder";
+            return;
+        }
+
+        _events.RefuseOnce(EventAction.None, ReasonCode.CommandRefused,
+            $"{problem}: they are ignored, as by a server without a state machine, and the next snapshot drops them", default);
     }
 
     private void HandOver(in AppliedEntry entry, PendingRequest? pending)

@@ -82,6 +82,9 @@ public interface IApplyStage
     /// </summary>
     void Query(ulong number, ReadOnlyMemory<byte> query);
 
+    /// <summary>Does the same, but may answer with an error instead if the caller no longer waits.</summary>
+    internal void Query(ulong number, QueryRequest request) => Query(number, request.Query);
+
     /// <summary>
     /// Carries out a step of taking or restoring a snapshot of the state machine. <see cref="SnapshotOpKind.Capture"/>
     /// and the steps of restoring are queued after everything submitted before, while reading proceeds in parallel with

@@ -45,6 +45,18 @@ public interface IStateMachine
     bool IsAddedLater => false;
 
     /// <summary>
+    /// Whether the program's own endpoints decide what a caller may see or change, such as by the paths of variables; a constant.
+    /// Commands, queries and watches over gRPC bypass those rules, so they then need a management token. Default: no.
+    /// </summary>
+    bool HasOwnAccessRules => false;
+
+    /// <summary>
+    /// Whether the actions that <see cref="BeginQuery"/> returns have nothing to release; a constant. The server then leaves out
+    /// those whose callers no longer wait. Default: no.
+    /// </summary>
+    bool CanAbandonQueries => false;
+
+    /// <summary>
     /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as
     /// the end of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>
@@ -75,7 +87,7 @@ public interface IStateMachine
     /// Lets a query run beside commands. It is called between two commands, keeps a reference to the current state, and returns
     /// a function that writes the answer from that state. The function is called once, on another thread, and must not see later
     /// commands or restores. If either throws, the caller receives the message. Default: <see langword="null"/>, which leaves
-    /// the query to <see cref="Query"/>.
+    /// the query to <see cref="Query"/>. See also <see cref="CanAbandonQueries"/>.
     /// </summary>
     /// <param name="query">The query. It does not change, so the function may keep it.</param>
     Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => null;

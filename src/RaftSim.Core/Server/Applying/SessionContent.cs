@@ -57,8 +57,11 @@ internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) :
 /// <param name="committed">Called when the state has been replaced.</param>
 internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Action? committed = null) : ISnapshotSink
 {
+    // Sessions that are only read come from an operator's archive. A larger one is passed over, so that it needs no memory.
+    private const int CheckedBytesMax = 4 << 20;
+
     private readonly List<Session> _sessions = [];
-    private SnapshotPrefix _part = NewPart();
+    private SnapshotPrefix _part = NewPart(table);
     private int _count;
     private bool _hasAll;
 
@@ -107,18 +110,19 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     public void Dispose() => inner.Dispose();
 
-    private static SnapshotPrefix NewPart() => new("session", Array.MaxLength - SnapshotPrefix.LengthBytes);
+    private static SnapshotPrefix NewPart(SessionTable? table) =>
+        new("session", Array.MaxLength - SnapshotPrefix.LengthBytes, table is null ? CheckedBytesMax : int.MaxValue);
 
     private void ReadPart()
     {
-        _hasAll = _part.Bytes.IsEmpty;
+        _hasAll = _part is { Bytes.IsEmpty: true, IsPassedOver: false };
         Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax,
             "a snapshot must not contain more sessions than can be open");
-        if (!_hasAll && SessionMap.Decode(_part.Bytes) is var session && table is not null)
+        if (!_part.Bytes.IsEmpty && SessionMap.Decode(_part.Bytes) is var session && table is not null)
         {
             _sessions.Add(session);
         }
 
-        _part = NewPart();
+        _part = NewPart(table);
     }
 }

@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// Compares the samples of all servers on the leader, whose own count like any other. A server is found to differ only when at
 /// least half of the voters contradict it. So a voter that is slow or down never causes a report about another one.
 /// </summary>
-internal sealed class ChecksumJury
+/// <param name="versionOf">Returns the <see cref="IStateMachine.CodeVersion"/> of a server, if it is known.</param>
+internal sealed class ChecksumJury(Func<ConfiguredServer, int?>? versionOf = null)
 {
     private readonly SortedDictionary<ServerId, IReadOnlyList<ChecksumSample>> _samples = [];
 
@@ -36,7 +37,9 @@ internal sealed class ChecksumJury
 
             if (votes.Count(vote => vote.AgreesWith(sample) == false) * 2 >= voters)
             {
-                return new(sample, new Divergence(sample.Index, IsTie: !votes.Exists(vote => HasMajority(vote, votes, voters))));
+                bool isTie = !votes.Exists(vote => HasMajority(vote, votes, voters));
+                (int own, int other) = VersionsOf(server, sample, configuration);
+                return new(sample, new Divergence(sample.Index, isTie) { OwnVersion = own, OtherVersion = other });
             }
         }
 
@@ -45,6 +48,20 @@ internal sealed class ChecksumJury
 
     private static bool HasMajority(ChecksumSample sample, List<ChecksumSample> votes, int voters) =>
         votes.Count(vote => vote.AgreesWith(sample) == true) * 2 > voters;
+
+    // Returns the server's version and that of one that contradicts it. They are equal unless no such server has its version.
+    private (int Own, int Other) VersionsOf(ServerId server, ChecksumSample sample, Configuration configuration)
+    {
+        int? own = configuration.TryFind(server, out ConfiguredServer judged) ? versionOf?.Invoke(judged) : null;
+        int?[] others =
+        [
+            .. configuration.Servers.ToArray()
+                .Where(other => _samples.GetValueOrDefault(other.Id, [])
+                    .Any(vote => vote.Index == sample.Index && vote.AgreesWith(sample) == false))
+                .Select(other => versionOf?.Invoke(other)),
+        ];
+        return own is null || others.Contains(own) || others.Contains(null) ? default : (own.Value, others[0]!.Value);
+    }
 
     private List<ChecksumSample> VotesAt(LogIndex index, Configuration configuration)
     {

@@ -15,10 +15,11 @@ internal sealed class OwnChecksums(ThisServer self, Reporter events, IApplyStage
         ChecksumReport before = Latest;
         Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * QuietRounds));
         Divergence divergence = Latest.Divergence;
-        if (divergence.IsFound && (!before.Divergence.IsFound || before.Divergence.IsTie != divergence.IsTie))
+        self.IsOutvoted = divergence.IsOutvoted;
+        if (divergence.IsFound && (!before.Divergence.IsFound || before.Divergence with { At = divergence.At } != divergence))
         {
             events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done, ReasonCode.StateDiffers),
-                $"{self.Options.Name} has diverged: {divergence.Text}; replace its data folder or restore an archive");
+                divergence.ReportOn(self.Options.Name));
         }
         else if (!divergence.IsFound && before.Divergence.IsFound)
         {

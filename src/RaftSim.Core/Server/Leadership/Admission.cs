@@ -83,6 +83,14 @@ internal sealed class Admission(
     // Rejects a server that would stop at a command in the log.
     private bool HasVersion(in Envelope envelope, Announcement announcement, string newcomer)
     {
+        if (state.Clock > Duration.Zero && announcement.CommandLevel < ClusterCommand.ClockLevel
+            && self.Machine is not (null or NoStateMachine or { IsAddedLater: true }))
+        {
+            Reject(envelope, announcement, ReasonCode.OlderRelease, $"{newcomer} is not admitted: it runs version "
+                + $"{announcement.Version}, which lacks the cluster time that all others have begun to use: upgrade it first");
+            return false;
+        }
+
         if (announcement.CodeVersion >= gate.LowestAdmitted)
         {
             return true;
@@ -161,9 +169,10 @@ internal sealed class Admission(
         }
         else
         {
-            Reject(envelope, announcement, ReasonCode.FormerSelfAnswers, isSameFolder
-                ? $"{newcomer} will be admitted once it has been silent at {place} for {self.Options.FailureTimeout}"
-                : $"{newcomer} is not admitted while {members.Display(server.Id)} responds with the same id or address");
+            string former = isSameFolder ? "it" : $"the member {members.Display(server.Id)}, which has the same id or address,";
+            Reject(envelope, announcement, ReasonCode.FormerSelfAnswers,
+                $"{newcomer} will be admitted once {former} has been silent at {place} for {self.Options.FailureTimeout}"
+                + (isSameFolder ? "" : " (FailureTimeout), or has been removed"));
         }
     }
 

@@ -16,6 +16,8 @@ internal sealed class AutopilotRunner(
     // The index of the entry that admits a server, until that entry is committed; 0 for none.
     private LogIndex _admission;
 
+    private readonly Resignation _resignation = new(self, events, members);
+
     public MonoTime NextDeadline => autopilot.Driver.IsRunning ? autopilot.Driver.NextDeadline : MonoTime.Never;
 
     /// <summary>Stops autopilot, because the term has ended.</summary>
@@ -38,14 +40,15 @@ internal sealed class AutopilotRunner(
 
         SettleAction(now);
         PruneAfterAdmission(now);
+        bool acted = false;
         if (now >= autopilot.Driver.NextDeadline)
         {
             ReportSilence(now);
             autopilot.CompareOwnState(now);
             autopilot.Driver.Tick(autopilot.Gather(now), now);
+            acted = _resignation.TryBegin(autopilot.State, now);
         }
 
-        bool acted = false;
         while (autopilot.Driver.TryTakeReady(out AutopilotReady ready))
         {
             foreach (AutopilotEvent autopilotEvent in ready.Events)

@@ -12,7 +12,8 @@ internal sealed class LeaderAutopilot(
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
-    private readonly ChecksumJury _jury = new();
+    private readonly ChecksumJury _jury = new(
+        server => server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion);
 
     public AutopilotDriver Driver { get; } = new(
         self.Options.AutopilotStateInterval, self.Options.AutopilotReconcileInterval, new AutopilotPromoter(),

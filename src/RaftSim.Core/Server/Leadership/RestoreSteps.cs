@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -18,6 +19,10 @@ internal sealed class RestoreSteps(
     ThisServer self, Identities identities, MemberDirectory members, Callers callers, RestoreProgress restores,
     Compatibility compatibility, Proposer proposer)
 {
+    // Another cluster has gone on after the state was saved. Its callers know those indexes, as fencing numbers and as places in
+    // a watch. So this cluster continues far above them.
+    private const ulong IndexGap = 1_000_000_000;
+
     private LogIndex _lastStep;
 
     /// <summary>When an idle restore is dropped.</summary>
@@ -37,6 +42,13 @@ internal sealed class RestoreSteps(
             return;
         }
 
+        if (request.Step.Verb == RestoreVerb.Begin && VoterWithoutState() is { } voter)
+        {
+            pending.Obstacle = $"{members.Display(voter)} may need a snapshot, and would get none during the restore: "
+                + "wait until it has caught up, or remove it";
+            return;
+        }
+
         if (request.Step.Verb == RestoreVerb.Commit
             && !restores.IsVerified(request.Step.Restore, request.Step.Number, out ErrorReply? refusal))
         {
@@ -50,7 +62,8 @@ internal sealed class RestoreSteps(
         }
 
         bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
-        RestoreCommand step = new(request.Step, request.Payload)
+        LogIndex saved = request.Step.SavedIndex + (commits && IsOfOtherCluster(restores.Current!.Manifest) ? IndexGap : 0);
+        RestoreCommand step = new(request.Step with { SavedIndex = saved }, request.Payload)
         {
             Id = pending.Command,
             Time = self.WallTimeAt(now),
@@ -93,6 +106,26 @@ internal sealed class RestoreSteps(
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>
     public void Stop() => NextDeadline = MonoTime.Never;
+
+    private bool IsOfOtherCluster(SnapshotManifest? saved)
+    {
+        try
+        {
+            return !WireCodec.Configurations.Decode(saved?.Configuration ?? default).Servers.ToArray().Any(
+                then => self.Raft.Configuration.TryFind(then.Id, out ConfiguredServer now) && now.Disk == then.Disk);
+        }
+        catch (InvariantException)
+        {
+            return true;
+        }
+    }
+
+    // A state on disk cannot be copied during a restore. If the majority came to need such a voter, the restore could never end.
+    private ServerId? VoterWithoutState() => self.HasStateOnDisk
+        ? self.Raft.GetProgress()
+            .Where(other => other.Match < self.Raft.LogStart.Index && other.Server != self.Id)
+            .Select(static other => (ServerId?)other.Server).FirstOrDefault(id => self.Raft.Configuration.IsVoter(id!.Value))
+        : null;
 
     // What a failed server has reported may no longer be true.
     private string? LackOfSpace(long bytes, MonoTime now)

@@ -22,6 +22,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="Storage.IDisk.FreeBytes"/>
     public Func<long?> FreeBytes { get; init; } = static () => null;
 
+    /// <inheritdoc cref="WatchedDisk.SilenceAt"/>
+    public Func<MonoTime, Duration> DiskSilenceAt { get; init; } = static _ => Duration.Zero;
+
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 
@@ -50,6 +53,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     /// <summary>Whether the engine supports servers without a vote.</summary>
     public bool HasNonVoters => engine is null or { HasNonVoters: true };
+
+    /// <summary>Whether a majority is known to have another state. This server's state must then reach no other.</summary>
+    public bool IsOutvoted { get; set; }
 
     /// <summary>Whether the server cannot continue.</summary>
     public bool IsFailed { get; private set; }

@@ -73,8 +73,7 @@ public sealed class LogContents
     {
         ArgumentNullException.ThrowIfNull(reading);
         LogContents contents = new();
-        RecoveredState log = reading.State;
-        contents.Last = log.LogStart;
+        contents.Last = reading.State.LogStart;
         LogPosition snapshot = default;
         if (reading.Snapshot is { } stored)
         {
@@ -84,7 +83,7 @@ public sealed class LogContents
             contents.Configuration = WireCodec.Configurations.Decode(manifest.Configuration);
             contents.ConfigurationIndex = manifest.ConfigurationIndex;
             snapshot = stored.Snapshot.Last;
-            if (!Has(log, snapshot))
+            if (!Has(reading, snapshot))
             {
                 contents.IsLogReplaced = true;
                 contents.Last = snapshot;
@@ -92,27 +91,20 @@ public sealed class LogContents
             }
         }
 
-        for (int i = 0; i < log.Entries.Count && contents.Problem is null; i++)
-        {
-            contents.Add(log.Entries[i], isInSnapshot: log.Entries[i].Index <= snapshot.Index);
-        }
-
+        reading.ForEachEntry(entry => contents.Add(entry, isInSnapshot: entry.Index <= snapshot.Index));
         return contents;
     }
 
-    private static bool Has(RecoveredState log, in LogPosition last)
-    {
-        if (last.Index <= log.LogStart.Index)
-        {
-            return last == log.LogStart;
-        }
-
-        ulong at = last.Index - log.LogStart.Index - 1;
-        return at < (ulong)log.Entries.Count && log.Entries[(int)at].Term == last.Term;
-    }
+    private static bool Has(LogReading reading, in LogPosition last) => last.Index >= reading.State.LogStart.Index
+        && last.Index <= reading.State.LastIndex && reading.TermAt(last.Index) == last.Term;
 
     private void Add(in LogEntry entry, bool isInSnapshot)
     {
+        if (Problem is not null)
+        {
+            return;
+        }
+
         if (entry.Term == Term.Zero || entry.Term < LastTerm)
         {
             Problem = (entry.Index, $"its term {entry.Term} comes after term {LastTerm}");

@@ -42,7 +42,8 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 /// <param name="Engine">The name of its engine.</param>
 /// <param name="Options">Its settings.</param>
 /// <param name="StartTime">When it started.</param>
-internal sealed record AgentSetup(string Engine, ServerOptions Options, WallTime StartTime);
+/// <param name="HasOwnAccessRules">See <see cref="IStateMachine.HasOwnAccessRules"/>.</param>
+internal sealed record AgentSetup(string Engine, ServerOptions Options, WallTime StartTime, bool HasOwnAccessRules = false);
 
 /// <summary>A server as another one knows it.</summary>
 /// <param name="Id">The Raft id.</param>

@@ -97,7 +97,7 @@ internal sealed class FollowerReads(
         {
             if (pending.Index <= applier.Submitted)
             {
-                queries.Begin(pending, ((QueryRequest)pending.Request).Query);
+                queries.Begin(pending, (QueryRequest)pending.Request);
             }
             else
             {

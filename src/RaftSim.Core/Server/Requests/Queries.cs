@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
 /// <summary>Passes queries to the user's state machine, and its answers to the callers.</summary>
-internal sealed class Queries(Identities identities, Callers callers, Applier applier, IApplyStage apply)
+internal sealed class Queries(Identities identities, Callers callers, Applier applier)
 {
     // Leaves room in the message for everything around the answer. A larger message is not sent, and the query would be repeated.
     private const int ForwardedAnswerMax = Limits.MessageBytesMax - (64 << 10);
@@ -11,7 +11,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
     /// <summary>
     /// Queues the query after everything that was passed to the state machine so far, so that it finds all of that applied.
     /// </summary>
-    public void Begin(PendingRequest pending, ReadOnlyMemory<byte> question)
+    public void Begin(PendingRequest pending, QueryRequest question)
     {
         if (_queries.Count >= Limits.PendingRequestsMax)
         {
@@ -25,7 +25,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
         callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         _queries.Add(number, pending);
         pending.Index = applier.SubmittedForCallers;
-        apply.Query(number, question);
+        applier.Gate.Query(number, question);
     }
 
     /// <summary>Passes the answer of the state machine on, if the caller still waits.</summary>

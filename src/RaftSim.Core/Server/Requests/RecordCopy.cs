@@ -5,7 +5,9 @@ namespace RaftSim.Server;
 internal interface IRecordView<out T>
 {
     /// <summary>Returns the view with a record whose name it does not have.</summary>
-    T With(ClusterRecord record);
+    /// <param name="record">The record.</param>
+    /// <param name="shift">The <see cref="ServerReply.IndexShift"/> that came with it.</param>
+    T With(ClusterRecord record, ulong shift);
 
     /// <summary>Returns the view without a record, which it may not have.</summary>
     T Without(string name);
@@ -72,7 +74,7 @@ internal sealed record RecordCopy<T>(string Prefix, T Empty)
         T kept = reply.Deleted?.Aggregate(Known, static (rest, name) => rest.Without(name)) ?? Empty;
         return copy with
         {
-            Known = reply.Records.Aggregate(kept, static (all, one) => all.Without(one.Name).With(one)),
+            Known = reply.Records.Aggregate(kept, (all, one) => all.Without(one.Name).With(one, reply.IndexShift)),
             Index = reply.Index,
         };
     }

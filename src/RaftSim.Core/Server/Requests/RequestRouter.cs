@@ -136,7 +136,8 @@ internal sealed class RequestRouter(
             // A repeatable request may be sent again. Any other write can only wait for its answer.
             if (IsLate(pending, now))
             {
-                callers.Complete(pending, pending.Request.IsQuestion ? NoAnswer("leader") : OutcomeOf(pending, now));
+                callers.Complete(
+                    pending, pending.Request.IsQuestion ? TimedOut("the leader has not answered") : OutcomeOf(pending, now));
             }
             else if (pending.Request.IsRepeatable && now >= pending.SentAt + _repeatAfter)
             {
@@ -152,9 +153,8 @@ internal sealed class RequestRouter(
                 {
                     callers.Complete(pending, stage switch
                     {
-                        PendingStage.Querying => NoAnswer("state machine"),
-                        PendingStage.CatchingUp => new ErrorReply(ServerErrorKind.NoLeader,
-                            $"{self.Options.Name} has not caught up with the leader within {self.Options.RequestTimeout}"),
+                        PendingStage.Querying => TimedOut("the state machine has not answered"),
+                        PendingStage.CatchingUp => TimedOut($"{self.Options.Name} has not caught up with the leader"),
                         _ => OutcomeOf(pending, now),
                     });
                 }
@@ -360,8 +360,8 @@ internal sealed class RequestRouter(
             : new ErrorReply(ServerErrorKind.NotReady, "Not ready to serve consistent reads");
     }
 
-    private ErrorReply NoAnswer(string subject) =>
-        new(ServerErrorKind.NoLeader, $"the {subject} has not answered within {self.Options.RequestTimeout}");
+    private ErrorReply TimedOut(string what) =>
+        new(ServerErrorKind.NoLeader, $"{what} within {self.Options.RequestTimeout}") { Reason = ReasonCode.Silent };
 
     private ErrorReply OutcomeOf(PendingRequest pending, MonoTime now) =>
         pending.Request.IsWrite ? Callers.OutcomeUnknown : table.NoLeaderFor(pending, now);

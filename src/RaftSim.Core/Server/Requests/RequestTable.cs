@@ -59,7 +59,7 @@ internal sealed class RequestTable(
                 proposer.ProposeInSession(pending, now);
                 break;
             case SetAutopilotConfigRequest set:
-                proposer.Propose(pending, new SetAutopilotCommand(set.Config, set.Cas) { Id = id, Time = time }, now);
+                proposer.Propose(pending, new SetAutopilotCommand(set.Config, CasOf(set)) { Id = id, Time = time }, now);
                 break;
             case WriteRecordsRequest write:
                 if (!compatibility.IsWaitingForVersions(pending))
@@ -101,7 +101,11 @@ internal sealed class RequestTable(
                 callers.Complete(pending, new ReadIndexReply(pending.Index));
                 break;
             case QueryRequest query:
-                queries.Begin(pending, query.Query);
+                queries.Begin(pending, query);
+                break;
+            case SaveSnapshotRequest { Stale: false } when self.IsOutvoted:
+                callers.Complete(pending, new ErrorReply(
+                    ServerErrorKind.Refused, $"the state of the leader {self.Options.Name} differs from that of the majority"));
                 break;
             case SaveSnapshotRequest save:
                 copies.Save(pending, save);
@@ -115,10 +119,13 @@ internal sealed class RequestTable(
             case GetAutopilotConfigRequest:
                 callers.Complete(pending, state.Autopilot is null
                     ? new ErrorReply(ServerErrorKind.NotFound, "autopilot config not initialized yet")
-                    : new AutopilotConfigReply(state.Autopilot, state.CreateIndex, state.ModifyIndex));
+                    : new AutopilotConfigReply(state.Autopilot, state.CreateIndex, state.ModifyIndex)
+                    {
+                        IndexShift = state.IndexShift,
+                    });
                 break;
             case GetRecordsRequest get:
-                callers.Complete(pending, state.Records.Read(get));
+                callers.Complete(pending, state.Records.Read(get) with { IndexShift = state.IndexShift });
                 break;
             default:
                 throw new InvariantException($"{pending.Request.GetType().Name} cannot be answered locally");
@@ -154,6 +161,10 @@ internal sealed class RequestTable(
     /// <summary>Returns the answer when no leader was found: Nomad's text, with the causes for a caller that asks why.</summary>
     public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
         pending.Request is GetAutopilotExplanationRequest && self.IsStarted ? reports.ExplainNoLeader(now) : Callers.NoLeader;
+
+    // No entry has the index 0, so an index from before the shift matches nothing.
+    private ulong? CasOf(SetAutopilotConfigRequest set) =>
+        set is { IsCasShifted: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.IndexShift) : set.Cas;
 
     private static ErrorReply? SessionObjection(ServerRequest request) => request switch
     {

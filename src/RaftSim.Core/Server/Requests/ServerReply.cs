@@ -7,6 +7,12 @@ namespace RaftSim.Server;
 public abstract record ServerReply
 {
     private protected ServerReply() { }
+
+    /// <summary>
+    /// In replies about settings and records: the <see cref="ClusterState.IndexShift"/>. The HTTP API adds it to their indexes,
+    /// so that those go on growing after a restore into a new cluster.
+    /// </summary>
+    internal ulong IndexShift { get; init; }
 }
 
 /// <summary>A command was committed and applied.</summary>

@@ -176,6 +176,9 @@ public sealed record GetAutopilotConfigRequest(bool Stale) : ServerRequest
 /// <param name="Cas">Apply only if a configuration exists and this is its ModifyIndex; <see langword="null"/>: always.</param>
 public sealed record SetAutopilotConfigRequest(AutopilotConfig Config, ulong? Cas) : ServerRequest
 {
+    /// <summary>Whether <see cref="Cas"/> includes <see cref="ServerReply.IndexShift"/>.</summary>
+    internal bool IsCasShifted { get; init; }
+
     /// <inheritdoc/>
     public override bool IsWrite => true;
 }
@@ -225,6 +228,9 @@ public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false
 {
     /// <summary>Whether the follower that has forwarded the query prefers a read index to the answer.</summary>
     internal bool TakesReadIndex { get; init; }
+
+    /// <summary>Returns whether the caller no longer waits. Any thread may call it. It is not sent to other servers.</summary>
+    internal Func<bool>? IsAbandoned { get; init; }
 
     /// <inheritdoc/>
     public override bool IsWrite => false;

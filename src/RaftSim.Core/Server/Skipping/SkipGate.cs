@@ -40,15 +40,18 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) => _jobs.Enqueue(new Job(entries, through, null));
 
     /// <inheritdoc/>
-    public void Query(ulong number, ReadOnlyMemory<byte> query)
+    public void Query(ulong number, ReadOnlyMemory<byte> query) => Query(number, new QueryRequest(query));
+
+    /// <inheritdoc/>
+    public void Query(ulong number, QueryRequest request)
     {
         if (IsHolding)
         {
-            Hold(number, query);
+            Hold(number, request);
         }
         else
         {
-            stage.Query(number, query);
+            stage.Query(number, request);
         }
     }
 
@@ -149,7 +152,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     }
 
     // Separate methods, so that nothing is allocated unless something is held.
-    private void Hold(ulong number, ReadOnlyMemory<byte> query) =>
+    private void Hold(ulong number, QueryRequest query) =>
         _jobs.Enqueue(new Job(default, default, () => stage.Query(number, query)));
 
     private void Hold(SnapshotOp op) => _jobs.Enqueue(new Job(default, default, () => stage.Submit(op)));

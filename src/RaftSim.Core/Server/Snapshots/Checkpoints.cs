@@ -3,8 +3,8 @@ namespace RaftSim.Server;
 // What could break, and why it does not:
 // 1. A command is lost or applied twice. The state changes on disk only with the checkpoint that names its last entry, also in a
 //    restore, and a start continues from that entry. Sessions, cluster time and checksum are in the same checkpoint.
-// 2. The state includes an entry that is later replaced. Only committed entries are applied. If the server's own log has lost
-//    them in a crash, the log restarts after the checkpoint, as after a fetched snapshot.
+// 2. The state includes an entry that is later replaced. Only committed entries are applied, and only when the server's own
+//    log has them. Release 0.2.0 did not wait for that: its log restarts after the checkpoint, as after a fetched snapshot.
 // 3. A start finds half of an operator's restore. No checkpoint is made between its first step and its last.
 // 4. A state that a failed call has left behind is stored. Every such failure ends the apply stage, with all that it has queued.
 

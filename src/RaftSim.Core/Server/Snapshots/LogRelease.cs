@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 // 2. A state that was lost or replaced by an older copy is used. It must reach the stub, or the server does not start.
 // 3. Another server receives a stub. Only a snapshot that this run has taken or fetched is sent.
 // 4. A follower never catches up. The snapshot and the log after it are kept until the follower has them, unless that log costs
-//    more than two snapshots.
+//    more than two snapshots and the disk is short of space.
 // 5. The stored log begins after the stored snapshot, which tools report as damage. If a start finds the state ahead of the log,
 //    the log is not written until the stub is. That stub waits for nothing that needs more entries, such as the end of a restore.
 
@@ -114,7 +114,7 @@ internal sealed class LogRelease(
             return IsAnyBehind(durable.Index, now) ? _next : durable;
         }
 
-        return IsLogTooLong() ? durable : null;
+        return IsLogTooLong(now) ? durable : null;
     }
 
     private bool IsWorthIt(Checkpoints.Mark durable) =>
@@ -123,7 +123,7 @@ internal sealed class LogRelease(
         || durable.Index - StoredEnd >= self.Options.SnapshotEntries
         || durable.Bytes - _storedAt >= self.Options.SnapshotBytes;
 
-    private bool IsLogTooLong()
+    private bool IsLogTooLong(MonoTime now)
     {
         long bytes = applier.BytesCommitted - _storedAt;
         ulong entries = applier.Submitted - StoredEnd;
@@ -131,7 +131,8 @@ internal sealed class LogRelease(
         // By default only bytes count, because many small entries cost far less than a copy of the state.
         bool isLong = bytes / SnapshotSchedule.PostponedTimesMax >= self.Options.SnapshotBytes
             || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.PostponedTimesMax >= self.Options.SnapshotEntries);
-        return (isLong && bytes / 2 >= _wholeBytes) || (self.HasOtherEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax);
+        return (isLong && bytes / 2 >= _wholeBytes && !schedule.MayGrowFor(entries, bytes, now))
+            || (self.HasOtherEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax);
     }
 
     private bool IsAnyBehind(LogIndex index, MonoTime now)

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 {
-    // How many times the usual bytes the log may grow while it is kept for another server.
+    // How many times the usual bytes the log may grow while it is kept for another server, however little space is free.
     public const int PostponedTimesMax = 4;
 
     // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
@@ -20,6 +20,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     private MonoTime _servedUntil;
     private MonoTime _reviewAt;
     private LogIndex? _commitAtReview;
+    private (long Bytes, MonoTime Until) _free;
 
     /// <summary>How long another server may be silent before nothing is kept for it.</summary>
     public Duration Patience => self.Options.ElectionTimeout * 10;
@@ -35,7 +36,24 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         bool isWorthIt = bytes >= StoredBytes || (self.HasOtherEngine && entries >= OtherEngineEntriesMax);
         bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthIt))
             || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
-        return isDue && (bytes / PostponedTimesMax >= Math.Max(options.SnapshotBytes, StoredBytes) || !IsAnyCatchingUp(now));
+        bool isLong = bytes / PostponedTimesMax >= Math.Max(options.SnapshotBytes, StoredBytes);
+        return isDue && !(isLong ? MayGrowFor(entries, bytes, now) : IsAnyCatchingUp(now));
+    }
+
+    /// <summary>
+    /// Whether a log that is long already is kept, because a server is catching up. Under heavy writes, that server would
+    /// otherwise start again and again. The log may grow until it is as large as the space that is left.
+    /// </summary>
+    public bool MayGrowFor(ulong entries, long bytes, MonoTime now)
+    {
+        if (!IsAnyCatchingUp(now) || (self.HasOtherEngine && entries >= OtherEngineEntriesMax))
+        {
+            return false;
+        }
+
+        // This is called in every round, and asking the disk is slow.
+        _free = now < _free.Until ? _free : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
+        return bytes + StoredBytes < _free.Bytes;
     }
 
     /// <summary>Whether another server is expected to ask for more of the stored snapshot.</summary>

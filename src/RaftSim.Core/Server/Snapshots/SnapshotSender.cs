@@ -38,6 +38,12 @@ internal sealed class SnapshotSender(
     /// <summary>Begins to read a chunk that another server asks for.</summary>
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
+        // The next leader will offer its own snapshot.
+        if (self.IsOutvoted)
+        {
+            return;
+        }
+
         // A late copy of a request must not cause another snapshot.
         if (!HasWhole && request.Id.IsNone && !HasReached(envelope.From, request.Last.Index))
         {

@@ -19,7 +19,11 @@ internal sealed record WaitForIndexRequest(LogIndex Index) : WaitRequest;
 
 /// <summary>Waits for events.</summary>
 /// <param name="After">The index up to which the caller knows everything, as callers count.</param>
-internal sealed record WatchRequest(LogIndex After) : WaitRequest;
+internal sealed record WatchRequest(LogIndex After) : WaitRequest
+{
+    /// <summary>Whether it fails on a server that has had no leader for <see cref="ServerOptions.RpcHoldTimeout"/>.</summary>
+    public bool NeedsLeader { get; init; }
+}
 
 /// <summary>The answer to a <see cref="WaitRequest"/>.</summary>
 /// <param name="Through">An index that the server has applied. It may be lower than the one in the request.</param>

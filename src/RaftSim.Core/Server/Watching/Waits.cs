@@ -2,7 +2,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Holds the callers that wait for an index or for events on this server. They are kept apart from other requests, because they
-/// need no leader, and must not delay a server that stops.
+/// are never forwarded, and must not delay a server that stops.
 /// </summary>
 internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
 {
@@ -14,8 +14,13 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
     private LogIndex _firstAwaited = _never;
     private LogIndex _firstWatched = _never;
 
+    // A server that is cut off sees no events, and its watchers must not conclude that nothing happens.
+    private MonoTime _cutOffAt = MonoTime.Never;
+    private bool _isLeaderNeeded;
+
     /// <summary>When the time of the next caller is up.</summary>
-    public MonoTime NextDeadline => _waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never;
+    public MonoTime NextDeadline =>
+        MonoTime.Min(_waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never, _isLeaderNeeded ? _cutOffAt : MonoTime.Never);
 
     /// <summary>Accepts a request. <see cref="AnswerDue"/> must follow.</summary>
     public void Accept(ulong requestId, WaitRequest request, MonoTime now)
@@ -35,17 +40,19 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
     {
         EventBuffer buffer = applier.Events;
         buffer.Reach(applier.Applied);
-        if (_firstAwaited > buffer.Applied && _firstWatched >= buffer.Latest && now < NextDeadline)
+        bool isCutOff = IsCutOff(now);
+        if (_firstAwaited > buffer.Applied && _firstWatched >= buffer.Latest && now < NextDeadline && !isCutOff)
         {
             return;
         }
 
         _firstAwaited = _firstWatched = _never;
+        _isLeaderNeeded = false;
         int kept = 0;
         for (int i = 0; i < _waiters.Count; i++)
         {
             Waiter waiter = _waiters[i];
-            if (AnswerOf(waiter.Request, buffer, now >= waiter.Deadline) is { } reply)
+            if (AnswerOf(waiter.Request, buffer, now >= waiter.Deadline, isCutOff) is { } reply)
             {
                 events.Reply(waiter.Id, reply);
             }
@@ -59,15 +66,27 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
         _waiters.RemoveRange(kept, _waiters.Count - kept);
     }
 
-    private static WatchReply? AnswerOf(WaitRequest request, EventBuffer buffer, bool isLate) => request switch
+    private static ServerReply? AnswerOf(WaitRequest request, EventBuffer buffer, bool isLate, bool isCutOff) => request switch
     {
+        WatchRequest { NeedsLeader: true } watch when isCutOff && watch.After >= buffer.Latest => Callers.NoLeader,
         WatchRequest watch when isLate || watch.After < buffer.Latest => buffer.Read(watch.After),
         WaitForIndexRequest wait when isLate || wait.Index <= buffer.Applied => new WatchReply(buffer.Applied, []),
         _ => null,
     };
 
+    // Returns true once for each hold time without a leader. So a caller that tries again waits, as it does with a query.
+    private bool IsCutOff(MonoTime now)
+    {
+        bool isLeaderless = self.IsStarted && self.Raft.Leader.IsNone;
+        bool isDue = isLeaderless && now >= _cutOffAt;
+        _cutOffAt = isLeaderless && !isDue ? _cutOffAt : MonoTime.Never;
+        _cutOffAt = isLeaderless ? MonoTime.Min(_cutOffAt, now + self.Options.RpcHoldTimeout) : _cutOffAt;
+        return isDue;
+    }
+
     private void NoteIndexOf(WaitRequest request)
     {
+        _isLeaderNeeded |= request is WatchRequest { NeedsLeader: true };
         _firstWatched = request is WatchRequest watch ? LogIndex.Min(_firstWatched, watch.After) : _firstWatched;
         _firstAwaited = request is WaitForIndexRequest wait ? LogIndex.Min(_firstAwaited, wait.Index) : _firstAwaited;
     }

@@ -6,6 +6,7 @@ internal sealed class PathRule
     // Nomad matches the namespace and the path as one text.
     private const char Separator = '\0';
 
+    private readonly string _path;
     private readonly string _pattern;
     private readonly string[] _parts;
     private readonly PathCapabilities _allows;
@@ -13,6 +14,7 @@ internal sealed class PathRule
     /// <summary>Creates a rule. In both names, <c>*</c> matches any text.</summary>
     public PathRule(string space, string path, IReadOnlyList<string> capabilities)
     {
+        _path = path;
         _pattern = space + Separator + path;
         _parts = _pattern.Split('*');
         _allows = capabilities.Contains("deny", StringComparer.Ordinal)
@@ -43,6 +45,16 @@ internal sealed class PathRule
 
         return allowed;
     }
+
+    /// <summary>Returns the patterns of paths in a namespace, the closest first, and whether each allows some things.</summary>
+    public static IEnumerable<(string Pattern, bool IsAllowed)> InOrder(
+        IEnumerable<PathRule> rules, string space, PathCapabilities needed) => rules
+        .Where(rule => rule.Matches(space + Separator + rule._path))
+        .OrderDescending(Comparer<PathRule>.Create(static (one, other) => one.CompareTo(other)))
+        .GroupBy(static rule => rule._pattern, StringComparer.Ordinal)
+        .Select(same => (same.First()._path, same.Aggregate(PathCapabilities.None, Add).HasFlag(needed)));
+
+    private static PathCapabilities Add(PathCapabilities all, PathRule rule) => all | rule._allows;
 
     private static PathCapabilities Named(string capability) => capability switch
     {

@@ -1,0 +1,105 @@
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Makes calls that may block or throw, such as those of a logger, in their order on a thread of its own. The caller never waits.
+/// A call that fails, or that finds too many others waiting, is lost and counted. Thread-safe.
+/// </summary>
+/// <param name="name">The name of the thread.</param>
+/// <param name="reportLost">Gets the number of lost calls on that thread, once calls succeed again and none waits.</param>
+internal sealed class Courier(string name, Action<long> reportLost)
+{
+    /// <summary>The most calls that wait.</summary>
+    public const int WaitingMax = 10_000;
+
+    private static readonly TimeSpan _idleMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _flushMax = TimeSpan.FromSeconds(2);
+
+    private readonly object _gate = new();
+    private readonly Queue<Action> _waiting = new();
+    private TaskCompletionSource? _busy;
+    private bool _hasThread;
+    private long _lost;
+
+    /// <summary>Queues a call.</summary>
+    public void Post(Action call)
+    {
+        lock (_gate)
+        {
+            if (_waiting.Count >= WaitingMax)
+            {
+                Interlocked.Increment(ref _lost);
+                return;
+            }
+
+            _waiting.Enqueue(call);
+            _busy ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            Monitor.Pulse(_gate);
+            if (!_hasThread)
+            {
+                new Thread(Run) { Name = name, IsBackground = true }.UnsafeStart();
+                _hasThread = true;
+            }
+        }
+    }
+
+    /// <summary>Waits until all calls were made, but at most for 2 s.</summary>
+    public async Task FlushAsync(TimeProvider time)
+    {
+        Task busy = Volatile.Read(ref _busy)?.Task ?? Task.CompletedTask;
+        await busy.WaitAsync(_flushMax, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static bool Try(Action call)
+    {
+        try
+        {
+            call();
+            return true;
+        }
+        catch (Exception)
+        {
+            // The usual place to report a failure is the one that has failed.
+            return false;
+        }
+    }
+
+    private void Run()
+    {
+        while (Next() is { } call)
+        {
+            if (!Try(call))
+            {
+                Interlocked.Increment(ref _lost);
+            }
+            else if (Interlocked.Read(ref _lost) is > 0 and long lost && IsEmpty() && Try(() => reportLost(lost)))
+            {
+                Interlocked.Add(ref _lost, -lost);
+            }
+        }
+    }
+
+    private bool IsEmpty()
+    {
+        lock (_gate)
+        {
+            return _waiting.Count == 0;
+        }
+    }
+
+    // Returns null if the thread has been idle for long. The next call starts another one.
+    private Action? Next()
+    {
+        lock (_gate)
+        {
+            if (_waiting.Count == 0)
+            {
+                _busy?.SetResult();
+                _busy = null;
+                Monitor.Wait(_gate, _idleMax);
+            }
+
+            _hasThread = _waiting.TryDequeue(out Action? call);
+            return call;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.IO.Enumeration;
+
+namespace RaftSim.Variables;
+
+/// <summary>Applies the rules of a list. It finds where hidden paths end, so that a list need not visit them.</summary>
+/// <param name="rules">The rules; <see langword="null"/> to show every path.</param>
+internal sealed class ListFilter(ListRule[]? rules)
+{
+    // No path has a character that the matcher treats as special, except for the star. So such a pattern matches nothing.
+    private readonly (string Pattern, string Start, bool IsShown)[] _rules =
+    [
+        .. (rules ?? [new("*", IsShown: true)]).Where(static rule => !rule.Pattern.AsSpan().ContainsAny('?', '\\'))
+            .Select(static rule => (rule.Pattern, rule.Pattern.Split('*')[0], rule.IsShown)),
+    ];
+
+    /// <summary>Whether a path is shown.</summary>
+    public bool Shows(string path)
+    {
+        foreach ((string pattern, _, bool isShown) in _rules)
+        {
+            if (FileSystemName.MatchesSimpleExpression(pattern, path, ignoreCase: false))
+            {
+                return isShown;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Returns where the next path after a hidden one may be shown: that path itself if any later one may be, and
+    /// <see langword="null"/> if none is.
+    /// </summary>
+    public string? NextAfter(string hidden)
+    {
+        string? next = null;
+        foreach ((string pattern, string start, bool isShown) in _rules)
+        {
+            bool isWithin = hidden.StartsWith(start, StringComparison.Ordinal);
+            if (isShown && isWithin)
+            {
+                return hidden;
+            }
+
+            if (isWithin && pattern.AsSpan(start.Length) is "*")
+            {
+                return Lower(next, start + char.MaxValue);
+            }
+
+            next = isShown && string.CompareOrdinal(start, hidden) > 0 ? Lower(next, start) : next;
+        }
+
+        return next;
+    }
+
+    private static string Lower(string? one, string other) =>
+        one is not null && string.CompareOrdinal(one, other) < 0 ? one : other;
+}

@@ -1,0 +1,61 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests the order in which a program with a server stops.</summary>
+public sealed class HostStopTests
+{
+    // Goal: watches end and leadership moves before other services stop. It is no failure if those use up all time.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_stopping_host_hands_over_first(string engine)
+    {
+        LoopbackHub hub = new();
+        IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
+        ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
+        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(Quick.SafetyNet);
+        using CancellationTokenSource net = new(Quick.SafetyNet), over = new();
+        Task[] leads = [.. servers.Select(server => server.WhenStatusAsync(
+            static now => now is { Role: RaftRole.Leader, Configuration.VoterCount: 3 } && now.Commit >= now.ConfigurationIndex,
+            net.Token))];
+        int leader = Array.IndexOf(leads, await Task.WhenAny(leads));
+        Task watch = hosts[leader].Services.GetRequiredService<RaftClient>().WatchAsync(default).AnyAsync().AsTask();
+
+        Task stop = hosts[leader].StopAsync(over.Token);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.WaitAsync(Quick.SafetyNet));
+        await servers[leader].WhenStatusAsync(static now => now.Role != RaftRole.Leader, net.Token);
+        Assert.False(servers[leader].Completion.IsCompleted);
+        await over.CancelAsync();
+        await stop.WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(servers.Select(static server => server.StopAtOnceAsync())).WaitAsync(Quick.SafetyNet);
+        Array.ForEach(hosts, static host => host.Dispose());
+    }
+
+    private static IHost Create(LoopbackHub hub, string name, string engine)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+        builder.Services.AddRaftServer(options =>
+        {
+            Quick.Configure(options);
+            (options.Name, options.Address, options.Engine) = (name, new($"{name}:1"), Engines.Of(engine));
+            Array.ForEach(["s1", "s2", "s3"], peer => options.Peers.Add(new(peer, new($"{peer}:1"))));
+            options.Transport = received => hub.Connect(options.Address, received);
+        });
+        builder.Services.AddHostedService<SlowToStop>();
+        return builder.Build();
+    }
+
+    // Like a web server with a request that never ends.
+    private sealed class SlowToStop : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async Task StopAsync(CancellationToken cancellationToken) =>
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using RaftSim.Http;
+using RaftSim.Http.Access.Policies;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Integration.Tests.Http.Access;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Variables;
+
+namespace RaftSim.Integration.Tests.Variables;
+
+/// <summary>Tests that the cost of a request follows its answer, and not the size of the store or of its body.</summary>
+public sealed class VariableListTests
+{
+    private static readonly Dictionary<string, string> _items = new(StringComparer.Ordinal) { ["k"] = "v" };
+
+    // Goal: for any rules, the state machine lists exactly the paths that they allow one by one.
+    [Fact]
+    public void A_list_follows_the_rules()
+    {
+        Prng random = new(1);
+        string[] paths = [.. Enumerable.Range(0, 200).Select(_ => Draw("ab/")).Distinct().Order(StringComparer.Ordinal)];
+        VariableTable table = paths.Aggregate(VariableTable.Empty, static (all, path) => all.With(path, Variable.Named(path)));
+        for (int run = 0; run < 2_000; run++)
+        {
+            PathRule[] rules = [.. Enumerable.Range(0, run % 6).Select(_ => new PathRule(
+                Pick("default", "*", "d*t", "other"), Draw("ab/**?"), [Pick("list", "read", "write", "deny")]))];
+            ListRule[] ordered = [.. PathRule.InOrder(rules, "default", PathCapabilities.List)
+                .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed))];
+            string prefix = Pick("", "a", "b/");
+
+            Assert.Equal(
+                paths.Where(path => path.StartsWith(prefix, StringComparison.Ordinal)
+                    && PathRule.CapabilitiesOf(rules, "default", path).HasFlag(PathCapabilities.List)),
+                table.List(prefix, "", ordered).Select(static variable => variable.Path));
+        }
+
+        string Pick(params string[] choices) => choices[random.Below((ulong)choices.Length)];
+
+        string Draw(string letters) => string.Concat(
+            Enumerable.Range(0, 1 + (int)random.Below(4)).Select(_ => letters[(int)random.Below((ulong)letters.Length)]));
+    }
+
+    // Goal: a long list arrives whole, in pages of any size. No answer of the state machine is as long as the list, and a caller
+    // that may see nothing makes it write nothing.
+    [Fact]
+    public async Task A_long_list_is_read_in_parts()
+    {
+        await using ServerHost host = await VariableApiTests.AloneAsync();
+        Measured measured = new(host);
+        await using GuardedApi api = await GuardedApi.OfAsync(measured);
+        await api.BootstrapAsync();
+        string[] paths = [.. Enumerable.Range(1_000, 2_500).Select(static number => $"v{number}")];
+        await Task.WhenAll(paths.Select(path => new RaftClient(host)
+            .ApplyAsync<VariableCommand, VariableAnswer>(new SetVariable(path, _items), VariableJson.Serializer)));
+
+        Assert.Equal("[]", (await api.GetAsync("/v1/vars?per_page=1", secret: "")).Text);
+        Assert.Equal(0, measured.Most);
+        foreach (int size in (int[])[0, 101, 1_000, 1_001, 2_500, 9_999])
+        {
+            List<string[]> pages = [];
+            for (string? next = ""; next is not null;)
+            {
+                Reply page = await api.GetAsync($"/v1/vars?pretty&per_page={size}&next_token={next}");
+                pages.Add([.. JsonNode.Parse(page.Bytes)!.AsArray().Select(static one => (string)one!["Path"]!)]);
+                next = page.Header("X-Nomad-NextToken");
+            }
+
+            Assert.Equal(paths.Chunk(size == 0 ? paths.Length : size), pages);
+        }
+
+        Assert.Equal(1_001, measured.Most);
+    }
+
+    // Goal: 80,000 members cost no memory if they are unknown, and no more than a valid variable if they are its items.
+    [Theory]
+    [InlineData("{{{0}}}", 10_000)]
+    [InlineData("{{\"Items\":{{{0}}}}}", 2_500_000)]
+    public void A_body_with_many_members_is_cheap(string format, int bytesMax)
+    {
+        string members = string.Join(',', Enumerable.Range(100_000, 80_000).Select(static key => $"\"{key}\":\"\""));
+        byte[] body = Encoding.UTF8.GetBytes(string.Format(null, format, members));
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        IReadOnlyDictionary<string, string>? items = new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, bytesMax);
+        Assert.True(items is null || VariableRules.ProblemOf(new SetVariable("a", items))!.Contains("64KiB"));
+    }
+
+    private sealed class Measured(IOperator server) : IOperator
+    {
+        public string Name => server.Name;
+
+        public string Region => server.Region;
+
+        public int Most { get; private set; }
+
+        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+        {
+            ServerReply reply = await server.RequestAsync(request, cancellationToken);
+            if (reply is QueryReply answer)
+            {
+                Most = Math.Max(Most, VariableJson.Serializer.Read<FoundVariables>(answer.Result).Variables.Count);
+            }
+
+            return reply;
+        }
+    }
+}
