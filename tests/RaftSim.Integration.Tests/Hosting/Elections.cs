@@ -7,16 +7,26 @@ namespace RaftSim.Integration.Tests.Hosting;
 internal sealed class Elections : IDisposable
 {
     private readonly ConcurrentDictionary<Term, ServerId> _leaders = new();
+    private readonly LocalCluster _cluster;
     private readonly IDisposable _subscription;
 
     public Elections(LocalCluster cluster)
     {
+        _cluster = cluster;
         _subscription = cluster.Subscribe((server, _) => Note(server));
         cluster.Servers.ToList().ForEach(Note);
     }
 
     /// <summary>The present leader if there is one, and all later ones, in the order of their terms.</summary>
-    public ServerId[] Leaders => [.. _leaders.ToArray().OrderBy(static pair => pair.Key).Select(static pair => pair.Value)];
+    public ServerId[] Leaders
+    {
+        get
+        {
+            // The events of the latest election may not have arrived yet.
+            _cluster.Servers.ToList().ForEach(Note);
+            return [.. _leaders.ToArray().OrderBy(static pair => pair.Key).Select(static pair => pair.Value)];
+        }
+    }
 
     public void Dispose() => _subscription.Dispose();
 

@@ -160,7 +160,7 @@ public sealed class LocalClusterTests
             await cluster.Servers[1].RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         Assert.Equal(before, after);
         Assert.Equal(4_711ul, after.Config.MaxTrailingLogs);
-        Assert.Contains(ServerEventKind.RoleChanged, told);
+        await Quick.UntilAsync(cluster, () => told.Contains(ServerEventKind.RoleChanged));
         Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, told);
     }
 
