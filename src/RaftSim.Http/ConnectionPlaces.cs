@@ -10,7 +10,7 @@ namespace RaftSim.Http;
 
 /// <summary>
 /// Shares the connections of a port, so that a short request always gets through. A new connection replaces one that waits for
-/// its caller, and reads that wait for a change may use only a part of the connections. Thread-safe.
+/// its caller, and reads that wait for a change or a query may use only a part of the connections. Thread-safe.
 /// </summary>
 /// <param name="placesMax">The most connections.</param>
 /// <param name="streamsMax">The most requests beside the first one of each connection, which only HTTP/2 has.</param>
@@ -28,6 +28,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     private int _streams;
     private int _waiting;
     private int _waitingWithoutToken;
+    private int _querying;
     private long? _warnedAt;
 
     /// <summary>
@@ -37,6 +38,14 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     public static Answer? RefusalToWait(HttpContext context, Caller caller) =>
         context.Features.Get<Request>() is { IsWaiting: false } request
             ? request.Places.TryWait(request, hasToken: !ReferenceEquals(caller.Token, Caller.Anonymous))
+            : null;
+
+    /// <summary>
+    /// Counts a request as one with queries, which may be slow, until it ends or waits. Returns the reply if there are too many.
+    /// </summary>
+    public static Answer? RefusalToQuery(HttpContext context) =>
+        context.Features.Get<Request>() is { IsWaiting: false, IsQuerying: false } request
+            ? request.Places.TryQuery(request)
             : null;
 
     /// <summary>Waits for more of a request's body. A new connection may replace this one meanwhile.</summary>
@@ -159,6 +168,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         Place place = request.Place;
         lock (_gate)
         {
+            _querying -= request.IsQuerying ? 1 : 0;
             _waiting -= request.IsWaiting ? 1 : 0;
             _waitingWithoutToken -= request is { IsWaiting: true, HasToken: false } ? 1 : 0;
             if (--place.Requests > 0)
@@ -180,7 +190,8 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             bool hasRoom = _waiting < placesMax * 7L / 8;
             if (hasRoom && (hasToken || _waitingWithoutToken < placesMax / 2))
             {
-                (request.IsWaiting, request.HasToken) = (true, hasToken);
+                _querying -= request.IsQuerying ? 1 : 0;
+                (request.IsWaiting, request.IsQuerying, request.HasToken) = (true, false, hasToken);
                 _waiting++;
                 _waitingWithoutToken += hasToken ? 0 : 1;
                 return null;
@@ -190,6 +201,23 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         }
 
         return Refusal(reason);
+    }
+
+    // The limit is above that for waiting reads, so that those leave room for short ones.
+    private Answer? TryQuery(Request request)
+    {
+        int limit = placesMax - (placesMax / 16);
+        lock (_gate)
+        {
+            if (_waiting + _querying < limit)
+            {
+                request.IsQuerying = true;
+                _querying++;
+                return null;
+            }
+        }
+
+        return Refusal($"{limit} reads are in progress");
     }
 
     private Answer Refusal(string reason)
@@ -233,6 +261,8 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         public Place Place => place;
 
         public bool IsWaiting { get; set; }
+
+        public bool IsQuerying { get; set; }
 
         public bool HasToken { get; set; }
     }

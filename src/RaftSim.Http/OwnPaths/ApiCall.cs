@@ -103,6 +103,11 @@ public sealed class ApiCall
     /// <param name="query">The query. It must not change afterwards.</param>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
     {
+        if (ConnectionPlaces.RefusalToQuery(Context) is { } refusal)
+        {
+            throw refusal.ToException();
+        }
+
         QueryReply reply = await AskAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
         _queried = reply.Index;
         return reply.Result;
@@ -126,6 +131,12 @@ public sealed class ApiCall
         if (!ReadOptions.TryRead(_request.Query, out _isStale, out string error))
         {
             return Error(StatusCodes.Status400BadRequest, error);
+        }
+
+        // This comes before the token is checked, because a follower may have to ask the leader for that.
+        if (ConnectionPlaces.RefusalToQuery(Context) is { } refusal)
+        {
+            return refusal;
         }
 
         (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
