@@ -24,7 +24,7 @@ internal static class BareWebHost
     // Enough for the callers of one process, which share a connection.
     private const int StreamsMax = 1_024;
 
-    // Connections beyond the limit, which have been accepted and wait for the place of an idle one.
+    // Connections beyond the limit, which have been accepted and are about to replace an idle one.
     private const int ArrivingMax = 64;
 
     // The minimum data rate does not apply during this time, because the first packets of a body or a reply may be slow.

@@ -9,7 +9,7 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Shares the connections of a port, so that a short request always gets through. A new connection replaces one that waits for
+/// Shares the connections of a port, so that some stay free for short requests. A new connection replaces one that waits for
 /// its caller, and reads that wait for a change or a query may use only a part of the connections. Thread-safe.
 /// </summary>
 /// <param name="placesMax">The most connections.</param>
