@@ -1,7 +1,9 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -24,8 +26,8 @@ internal static class BareWebHost
     // Enough for the callers of one process, which share a connection.
     private const int StreamsMax = 1_024;
 
-    // Connections beyond the limit, which have been accepted and are about to replace an idle one.
-    private const int ArrivingMax = 64;
+    // Connections that wait in the system for a place. This is the most that Linux allows by default.
+    private const int Backlog = 4_096;
 
     // The minimum data rate does not apply during this time, because the first packets of a body or a reply may be slow.
     private static readonly TimeSpan _rateGracePeriod = TimeSpan.FromSeconds(5);
@@ -64,15 +66,19 @@ internal static class BareWebHost
                     listen.Protocols = chosen;
                 }
 
-                listen.Use(kestrel.ApplicationServices.GetRequiredService<ConnectionPlaces>().Admit);
+                listen.Use(kestrel.ApplicationServices.GetRequiredService<ConnectionPlaces>().FreeAfter);
                 listen.CloseAfter(limits.RequestTimeout.ToTimeSpan());
                 security.Apply(listen, limits.RequestTimeout.ToTimeSpan());
             });
             Apply(limits, kestrel.Limits);
         });
 
-        // Kestrel warns of each connection beyond the limit. That would be thousands of lines when the server is busiest.
-        builder.Logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.Connections", LogLevel.Error);
+        // Kestrel prefers the last listener that can bind an address.
+        builder.WebHost.UseSockets(static sockets => sockets.Backlog = Backlog);
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new PlacedListener(
+            address,
+            ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
+            services.GetRequiredService<ConnectionPlaces>()));
         return builder;
     }
 
@@ -80,14 +86,10 @@ internal static class BareWebHost
     private static ConnectionPlaces PlacesOf(IServiceProvider services, bool isGrpc)
     {
         HttpLimits limits = services.GetRequiredService<IOptions<OperatorApiOptions>>().Value.Limits;
-        int sockets = SocketsMax(limits);
-        int places = Math.Min(limits.ConnectionsMax, sockets - Math.Min(ArrivingMax, sockets / 4));
+        int places = OpenFiles.ConnectionsMax(limits.ConnectionsMax);
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(OperatorWebHost));
-        return new(places, isGrpc ? int.MaxValue : places, logger);
+        return new(places, isGrpc ? int.MaxValue : places, logger, services.GetService<TimeProvider>() ?? TimeProvider.System);
     }
-
-    private static int SocketsMax(HttpLimits limits) =>
-        OpenFiles.ConnectionsMax(int.CreateSaturating((long)limits.ConnectionsMax + ArrivingMax));
 
     private static List<string> Missing(OperatorApiOptions options, TlsCertificates? certificates)
     {
@@ -108,7 +110,6 @@ internal static class BareWebHost
     private static void Apply(HttpLimits limits, KestrelServerLimits kestrel)
     {
         MinDataRate? rate = limits.BytesPerSecondMin > 0 ? new(limits.BytesPerSecondMin, _rateGracePeriod) : null;
-        kestrel.MaxConcurrentConnections = SocketsMax(limits);
         kestrel.MaxRequestHeadersTotalSize = limits.HeaderBytesMax;
         kestrel.RequestHeadersTimeout = limits.RequestTimeout.ToTimeSpan();
         kestrel.KeepAliveTimeout = limits.IdleTimeout.ToTimeSpan();

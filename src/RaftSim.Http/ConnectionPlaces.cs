@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -9,21 +10,27 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Shares the connections of a port, so that some stay free for short requests. A new connection replaces one that waits for
-/// its caller, and reads that wait for a change or a query may use only a part of the connections. Thread-safe.
+/// Shares the connections of a port, so that a short request gets through. When all are in use, a new connection waits until one
+/// ends or is silent. Reads that wait for a change or a query may use only a part of the connections. Thread-safe.
 /// </summary>
 /// <param name="placesMax">The most connections.</param>
 /// <param name="streamsMax">The most requests beside the first one of each connection, which only HTTP/2 has.</param>
 /// <param name="logger">Gets a warning once a minute at most.</param>
-internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, ILogger logger) : IStartupFilter
+/// <param name="time">Measures how long a connection is silent.</param>
+internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
     private static readonly TimeSpan _warnEvery = TimeSpan.FromMinutes(1);
 
+    // Until then, the request of a connection may be on its way, or its reply not sent yet.
+    private static readonly TimeSpan _silenceMin = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
 
-    // The connections that wait for their caller, the oldest first: for a first request or a body, and for a further request.
+    // The connections that wait for their caller, the oldest first.
     private readonly LinkedList<Place> _silent = [];
-    private readonly LinkedList<Place> _idle = [];
+
+    // Set while a new connection waits.
+    private TaskCompletionSource? _placeFreed;
     private int _open;
     private int _streams;
     private int _waiting;
@@ -41,12 +48,16 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             : null;
 
     /// <summary>
-    /// Counts a request as one with queries, which may be slow, until it ends or waits. Returns the reply if there are too many.
+    /// Counts a request as one with queries, which may be slow, until it ends or waits. Throws the reply if there are too many.
     /// </summary>
-    public static Answer? RefusalToQuery(HttpContext context) =>
-        context.Features.Get<Request>() is { IsWaiting: false, IsQuerying: false } request
-            ? request.Places.TryQuery(request)
-            : null;
+    public static void BeginQueries(HttpContext context)
+    {
+        if (context.Features.Get<Request>() is { IsWaiting: false, IsQuerying: false } request
+            && request.Places.TryQuery(request) is { } refusal)
+        {
+            throw refusal.ToException();
+        }
+    }
 
     /// <summary>Waits for more of a request's body. A new connection may replace this one meanwhile.</summary>
     public static async ValueTask<ReadResult> ReceiveAsync(HttpContext context, ValueTask<ReadResult> read)
@@ -63,18 +74,31 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         }
     }
 
-    /// <summary>Returns the handler of connections that gives each one a place, or closes it.</summary>
-    public ConnectionDelegate Admit(ConnectionDelegate next) => async connection =>
+    /// <summary>Waits for a place, for one connection at a time. Returns false if the port closes first.</summary>
+    public async ValueTask<bool> TryAdmitAsync(ConnectionContext connection, CancellationToken closing)
     {
         Place place = new(connection);
-        if (!TryOpen(place))
+        connection.Features.Set(place);
+        while (Open(place) is (Task freed, TimeSpan wait))
         {
-            return;
+            Task changed = freed.WaitAsync(wait, time, closing);
+            Warn($"all {placesMax} connections are in use");
+            await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (closing.IsCancellationRequested)
+            {
+                return false;
+            }
         }
 
+        return true;
+    }
+
+    /// <summary>Returns the handler of connections that frees the place of each one at its end.</summary>
+    public ConnectionDelegate FreeAfter(ConnectionDelegate next) => async connection =>
+    {
+        Place? place = connection.Features.Get<Place>();
         try
         {
-            connection.Features.Set(place);
             await next(connection).ConfigureAwait(false);
         }
         finally
@@ -90,33 +114,34 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(
         serve => context => context.Features.Get<Place>() is { } place ? ServeAsync(context, place, serve) : serve(context)));
 
-    [LoggerMessage(230, LogLevel.Warning, "The API refuses callers: {Reason}. Raise ConnectionsMax if they are yours")]
+    [LoggerMessage(230, LogLevel.Warning, "The API is at its limit: {Reason}. Raise ConnectionsMax if the callers are yours")]
     private static partial void LogRefusal(ILogger logger, string reason);
 
-    private bool TryOpen(Place place)
+    // Returns what to wait for, and how long at most, if there is no place yet.
+    private (Task Freed, TimeSpan Wait)? Open(Place place)
     {
-        Place? replaced;
+        Place? replaced = null;
         lock (_gate)
         {
-            // A few callers keep the connections that they have used, however many others arrive.
-            LinkedList<Place> most = _idle.Count > Math.Max(_silent.Count, placesMax / 16) ? _idle : _silent;
-            replaced = _open < placesMax ? null : most.First?.Value ?? place;
-            if (replaced != place)
+            if (_open == placesMax)
             {
-                Close(replaced);
-                _silent.AddLast(place.Node);
-                _open++;
+                replaced = _silent.First?.Value;
+                TimeSpan wait = _silenceMin - (replaced is null ? TimeSpan.Zero : time.GetElapsedTime(replaced.Since));
+                if (wait.TotalMilliseconds >= 1)
+                {
+                    _placeFreed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                    return (_placeFreed.Task, wait);
+                }
             }
-        }
 
-        if (replaced == place)
-        {
-            Warn($"all {placesMax} connections are in use");
-            return false;
+            (_placeFreed, place.Since) = (null, time.GetTimestamp());
+            Close(replaced);
+            _silent.AddLast(place.Node);
+            _open++;
         }
 
         replaced?.Connection.Abort(new ConnectionAbortedException("Its place was needed for a new connection."));
-        return true;
+        return null;
     }
 
     private void SetSilent(Place place, bool isSilent)
@@ -138,6 +163,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             place.IsClosed = true;
             place.Node.List?.Remove(place.Node);
             _open--;
+            _placeFreed?.TrySetResult();
         }
     }
 
@@ -145,11 +171,18 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     {
         Request request = new(this, place);
         context.Features.Set(request);
-        bool hasRoom;
+        bool hasRoom, isCrowded;
         lock (_gate)
         {
             place.Node.List?.Remove(place.Node);
             hasRoom = place.Requests++ == 0 || ++_streams <= streamsMax;
+            (place.Since, isCrowded) = (time.GetTimestamp(), _placeFreed is not null);
+        }
+
+        // Callers that are never silent take turns with the new ones: their reply says that the connection ends.
+        if (isCrowded)
+        {
+            place.Connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         }
 
         try
@@ -177,7 +210,8 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             }
             else if (!place.IsClosed)
             {
-                _idle.AddLast(place.Node);
+                place.Since = time.GetTimestamp();
+                _silent.AddLast(place.Node);
             }
         }
     }
@@ -230,12 +264,12 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     {
         lock (_gate)
         {
-            if (_warnedAt is { } last && TimeProvider.System.GetElapsedTime(last) < _warnEvery)
+            if (_warnedAt is { } last && time.GetElapsedTime(last) < _warnEvery)
             {
                 return;
             }
 
-            _warnedAt = TimeProvider.System.GetTimestamp();
+            _warnedAt = time.GetTimestamp();
         }
 
         LogRefusal(logger, reason);
@@ -248,6 +282,9 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         public ConnectionContext Connection { get; }
 
         public LinkedListNode<Place> Node { get; }
+
+        // When it was admitted, or a request last began or ended.
+        public long Since { get; set; }
 
         public int Requests { get; set; }
 

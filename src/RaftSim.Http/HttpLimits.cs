@@ -9,7 +9,7 @@ namespace RaftSim.Http;
 public sealed class HttpLimits
 {
     /// <summary>
-    /// The maximum number of simultaneous connections; a further one replaces an old one that waits for its caller. Waiting reads
+    /// The maximum number of simultaneous connections; a further one waits until one ends or is idle for 1 s. Waiting reads
     /// may use seven eighths of them. The limit is lower if the process may open only a few files. Default: 1024.
     /// </summary>
     [Description("Maximum number of connections; a further one replaces an idle one. Reduced if the limit of open files is low")]

@@ -92,6 +92,9 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     public AccessCopy CopyOf(IOperator server) =>
         _copy is { } copy && ReferenceEquals(copy.Server, server) ? copy : _copy = new(server, time);
 
+    /// <summary>Returns the sender of a request by the tokens and policies that were last read.</summary>
+    public Caller Identify(HttpContext context) => Identify(context, _copy?.Latest.Known ?? KnownAccess.None);
+
     /// <summary>Returns the sender of a request by the settings and by these tokens and policies of the cluster.</summary>
     public Caller Identify(HttpContext context, KnownAccess cluster)
     {
@@ -129,7 +132,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     /// <param name="context">The request.</param>
     /// <param name="reason">Why; <see langword="null"/> if it is because of the token.</param>
     public void LogDenial(HttpContext context, string? reason = null) =>
-        _log.Denied(context, reason ?? Identify(context, _copy?.Latest.Known ?? KnownAccess.None).Describe());
+        _log.Denied(context, reason ?? Identify(context).Describe());
 
     private static Stored<StoredToken>? Find(string secret, AccessSettings settings, KnownAccess cluster)
     {

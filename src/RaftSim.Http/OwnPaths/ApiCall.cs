@@ -103,11 +103,7 @@ public sealed class ApiCall
     /// <param name="query">The query. It must not change afterwards.</param>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
     {
-        if (ConnectionPlaces.RefusalToQuery(Context) is { } refusal)
-        {
-            throw refusal.ToException();
-        }
-
+        ConnectionPlaces.BeginQueries(Context);
         QueryReply reply = await AskAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
         _queried = reply.Index;
         return reply.Result;
@@ -134,11 +130,7 @@ public sealed class ApiCall
         }
 
         // This comes before the token is checked, because a follower may have to ask the leader for that.
-        if (ConnectionPlaces.RefusalToQuery(Context) is { } refusal)
-        {
-            return refusal;
-        }
-
+        ConnectionPlaces.BeginQueries(Context);
         (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
         using CancellationTokenSource ended = BlockingRead.EndOf(Context);
         ended.CancelAfter(wait);

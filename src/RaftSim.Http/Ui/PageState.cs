@@ -32,7 +32,7 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
 
         if (context.Request.Headers.Accept.ToString().Contains(EventStream, StringComparison.Ordinal))
         {
-            return ConnectionPlaces.RefusalToWait(context, calls.Access.Identify(context, KnownAccess.None))
+            return ConnectionPlaces.RefusalToWait(context, calls.Access.Identify(context))
                 ?? Answer.Stream(EventStream, (response, gone) => StreamAsync(request, response, gone));
         }
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Server;
 
@@ -18,9 +17,9 @@ public sealed class FailureGuardTests
     public async Task An_exception_is_one_line_and_is_logged(string method, string expected)
     {
         FakeOperator cluster = new() { Script = _ => throw new InvalidOperationException("the disk\nis gone") };
-        using OneLogger log = new();
+        ListeningLogger log = new();
         await using ApiServer api = await ApiServer.StartAsync(
-            cluster, _ => { }, add: services => services.AddSingleton<ILoggerProvider>(log));
+            cluster, _ => { }, add: services => services.AddSingleton(log.AsProvider()));
         int failures = 0;
         foreach (string route in api.Routes.Where(route => route.Contains("/operator/", StringComparison.Ordinal)
             || route.StartsWith("/v1/agent/", StringComparison.Ordinal)))
@@ -32,7 +31,7 @@ public sealed class FailureGuardTests
             {
                 failures++;
                 Assert.Equal((500, expected), (reply.Status, reply.Text));
-                Assert.Contains($"Error: {method} {route} failed: the disk\\nis gone", log.Logger.Lines);
+                Assert.Contains($"Error: {method} {route} failed: the disk\\nis gone", log.Lines);
             }
         }
 
@@ -49,16 +48,5 @@ public sealed class FailureGuardTests
         ErrorReply error = new(ServerErrorKind.Refused, string.Concat(Enumerable.Repeat(text, times)));
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Script = _ => error });
         Assert.Matches(expected, (await api.SendAsync("GET", "/v1/status/leader")).Text);
-    }
-
-    private sealed class OneLogger : ILoggerProvider
-    {
-        public ListeningLogger Logger { get; } = new();
-
-        public ILogger CreateLogger(string categoryName) => Logger;
-
-        public void Dispose()
-        {
-        }
     }
 }

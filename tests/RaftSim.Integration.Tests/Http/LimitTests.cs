@@ -9,8 +9,11 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http.Access;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Integration.Tests.Variables;
 using RaftSim.Runtime;
 using RaftSim.Variables;
@@ -21,9 +24,12 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class LimitTests
 {
     private const string Regions = "GET /v1/regions HTTP/1.1\r\nHost: test\r\n";
+    private const string LastRequest = Regions + "Connection: close\r\n\r\n";
     private const string Put = "PUT /v1/operator/autopilot/configuration HTTP/1.1\r\nHost: test\r\n";
 
     private readonly FakeOperator _cluster = new();
+    private readonly FakeTimeProvider _clock = new();
+    private readonly ListeningLogger _log = new();
 
     // Goal: a request that is too large or too slow gets the documented reply. Its connection is closed, and the
     // cluster gets no request.
@@ -51,48 +57,104 @@ public sealed class LimitTests
         Assert.Empty(_cluster.Requests);
     }
 
-    // Goal: idle connections keep no caller out: a new one takes the place of the oldest.
+    // Goal: a connection that waits for its caller keeps no other caller out for more than a second.
     [Fact]
-    public async Task A_new_connection_replaces_an_idle_one()
+    public async Task A_new_connection_replaces_a_silent_one()
     {
-        await using WebApplication app = await StartAsync(
-            limits => (limits.ConnectionsMax, limits.RequestTimeout) = (1, Duration.Seconds(3_600)));
-        using TcpClient silent = await ConnectAsync(app), other = await ConnectAsync(app);
-        Task<string>[] ends = [AskAsync(silent, "GET / HTTP/1.1\r\n"), AskAsync(other, "GET / HTTP/1.1\r\n")];
-        await Task.WhenAny(ends);
+        await using WebApplication app = await StartAsync(Connections(1));
+        using TcpClient silent = await ConnectAsync(app);
+        Task<string> unfinished = AskAsync(silent, Regions), next = SendAsync(app, LastRequest);
+        await _log.LineWithAsync("all 1 connections are in use");
 
-        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, Regions + "Connection: close\r\n\r\n"), StringComparison.Ordinal);
-        Assert.Equal(["", ""], await Task.WhenAll(ends));
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
+        Assert.Equal("", await unfinished);
     }
 
-    // Goal: reads without a token may wait on half of the connections, and all reads on most. Further ones get a status, and
-    // other requests get through.
+    // Goal: in a burst of far more connections than the limit, every caller gets its reply, even if it connects before it sends.
+    [Fact]
+    public async Task A_burst_of_connections_is_answered()
+    {
+        await using WebApplication app = await StartAsync(Connections(2));
+        TcpClient[] clients = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => ConnectAsync(app)));
+
+        string[] replies = await Task.WhenAll(clients.Select(static client => AskAsync(client, LastRequest)));
+
+        Array.ForEach(clients, static client => client.Dispose());
+        Assert.All(replies, static reply => Assert.StartsWith("HTTP/1.1 200", reply, StringComparison.Ordinal));
+    }
+
+    // Goal: a caller that is never silent gets its reply, and then leaves its place to one that waits.
+    [Fact]
+    public async Task A_busy_connection_makes_way()
+    {
+        await using WebApplication app = await StartAsync(Connections(1));
+        using TcpClient busy = await ConnectAsync(app);
+        Task<string> next = SendAsync(app, LastRequest);
+        await _log.LineWithAsync("all 1 connections are in use");
+
+        Assert.Matches(@"^HTTP/1.1 200 [\s\S]*Connection: close", await AskAsync(busy, Regions + "\r\n"));
+        Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
+    }
+
+    // Goal: slow queries may use most connections, but not all.
+    [Fact]
+    public async Task Slow_queries_leave_room()
+    {
+        await using ServerHost host = await VariableApiTests.AloneAsync();
+        TaskCompletionSource answered = new();
+        await using WebApplication app = await StartAsync(
+            Connections(16), new WaitingServer(host) { QueriesWaitFor = answered.Task });
+        Task<string>[] reads = [.. Enumerable.Range(0, 16).Select(_ => SendAsync(app, "GET /v1/var/a HTTP/1.0\r\n\r\n"))];
+
+        Assert.Matches(@"^HTTP/1.1 429 [\s\S]*15 reads are in progress", await await Task.WhenAny(reads));
+        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, LastRequest), StringComparison.Ordinal);
+        answered.SetResult();
+        Assert.Equal(15, (await Task.WhenAll(reads)).Count(reply => reply.StartsWith("HTTP/1.1 404", StringComparison.Ordinal)));
+    }
+
+    // Goal: only a few archives are received at a time.
+    [Fact]
+    public async Task A_fifth_restore_is_refused()
+    {
+        const string Restore = "PUT /v1/operator/snapshot HTTP/1.0\r\nContent-Length: 9\r\n\r\n";
+        await using WebApplication app = await StartAsync(limits => limits.BytesPerSecondMin = 0);
+        TcpClient[] clients = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => ConnectAsync(app)));
+
+        string first = await await Task.WhenAny(clients.Select(static client => AskAsync(client, Restore, "this server")));
+
+        Array.ForEach(clients, static client => client.Dispose());
+        Assert.Contains("4 other archives are being restored", first, StringComparison.Ordinal);
+    }
+
+    // Goal: reads without a token may wait on half of the connections, and all reads and live pages on most. Further ones get a
+    // status, and other requests get through.
     [Fact]
     public async Task Waiting_reads_leave_room()
     {
-        const string Token = "a-manager-with-more-than-16-characters";
+        const string Token = GuardedApi.Manager;
         await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using GuardedApi api = await GuardedApi.OfAsync(host);
+        await api.BootstrapAsync();
         WaitingServer waiting = new(host);
-        await using WebApplication app = OperatorWebHost.Create(waiting, "127.0.0.1:0", builder =>
-            builder.Services.Configure<OperatorApiOptions>(options =>
-            {
-                (options.Limits.ConnectionsMax, options.Access.Enabled) = (16, true);
-                options.Access.Tokens.Add(new AccessToken { Secret = Token, IsManagement = true });
-            }));
-        app.MapVariables(waiting);
-        await app.StartAsync();
-        foreach ((string token, int count, string refusal) in (IEnumerable<(string, int, string)>)
-            [("", 8, "8 reads without a token are waiting"), (Token, 6, "14 reads are waiting")])
+        await using WebApplication app = await StartAsync(Connections(16), waiting, needsTokens: true);
+        using TcpClient page = await ConnectAsync(app);
+
+        Assert.Matches(@"^HTTP/1.1 429 [\s\S]*8 reads without a token are waiting", await ReadAfterAsync(8, ""));
+        string open = $"GET /ui/state HTTP/1.0\r\nAccept: text/event-stream\r\nX-Nomad-Token: {Token}\r\n\r\n";
+        Assert.StartsWith("HTTP/1.1 200", await AskAsync(page, open, "\n\n"), StringComparison.Ordinal);
+        Assert.Matches(@"^HTTP/1.1 429 [\s\S]*14 reads are waiting", await ReadAfterAsync(5, Token));
+        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, LastRequest), StringComparison.Ordinal);
+        await app.StopAsync();
+
+        async Task<string> ReadAfterAsync(int waiters, string token)
         {
             string read = $"GET /v1/vars?index=9 HTTP/1.0\r\nX-Nomad-Token: {token}\r\n\r\n";
-            List<Task<string>> reads = [.. Enumerable.Range(0, count).Select(_ => SendAsync(app, read))];
+            List<Task<string>> reads = [.. Enumerable.Range(0, waiters).Select(_ => SendAsync(app, read))];
             await Task.WhenAll(reads.Select(_ => waiting.NextWaitAsync()));
-
-            Assert.Matches($"^HTTP/1.1 429 [\\s\\S]*{refusal}", await SendAsync(app, read));
+            return await SendAsync(app, read);
         }
-
-        Assert.StartsWith("HTTP/1.1 200", await SendAsync(app, Regions + "Connection: close\r\n\r\n"), StringComparison.Ordinal);
-        await app.StopAsync();
     }
 
     // Goal: a connection on which the caller sends nothing is soon closed, although connections that have served a
@@ -150,6 +212,9 @@ public sealed class LimitTests
         Assert.Null((await ReadAsync(bodies, Whole(100_000))).Failure);
     }
 
+    private static Action<HttpLimits> Connections(int count) =>
+        limits => (limits.ConnectionsMax, limits.RequestTimeout) = (count, Duration.Seconds(3_600));
+
     private static PipeReader Whole(int length) => PipeReader.Create(new ReadOnlySequence<byte>(new byte[length]));
 
     private static Task<Body> ReadAsync(BodyReader bodies, PipeReader body)
@@ -169,13 +234,15 @@ public sealed class LimitTests
             : request[..start] + new string('x', int.Parse(request[(start + 1)..end], null)) + request[(end + 1)..];
     }
 
-    private async Task<WebApplication> StartAsync(Action<HttpLimits> limit)
+    private async Task<WebApplication> StartAsync(Action<HttpLimits> limit, IOperator? server = null, bool needsTokens = false)
     {
-        WebApplication app = OperatorWebHost.Create(_cluster, "127.0.0.1:0", builder =>
+        WebApplication app = OperatorWebHost.Create(server ?? _cluster, "127.0.0.1:0", builder =>
         {
-            ApiServer.StopClock(builder);
+            builder.Services.AddSingleton<TimeProvider>(_clock).AddSingleton(_log.AsProvider());
             builder.Services.Configure<OperatorApiOptions>(options => limit(options.Limits));
+            builder.Services.Configure<OperatorApiOptions>(options => options.Access.Enabled = needsTokens);
         });
+        app.MapVariables(server ?? _cluster);
         await app.StartAsync();
         return app;
     }

@@ -36,6 +36,9 @@ internal sealed class ListeningLogger : ILogger
         }
     }
 
+    /// <summary>Returns a provider that gives this logger to every category.</summary>
+    public ILoggerProvider AsProvider() => new Provider(this);
+
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
     public bool IsEnabled(LogLevel logLevel) => true;
@@ -55,5 +58,12 @@ internal sealed class ListeningLogger : ILogger
                 }
             }
         }
+    }
+
+    private sealed class Provider(ILogger logger) : ILoggerProvider
+    {
+        public ILogger CreateLogger(string categoryName) => logger;
+
+        public void Dispose() { }
     }
 }

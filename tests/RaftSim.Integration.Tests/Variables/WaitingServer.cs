@@ -17,9 +17,11 @@ internal sealed class WaitingServer(IOperator server) : IOperator
 
     public int Queries => Volatile.Read(ref _queries);
 
+    public Task QueriesWaitFor { get; init; } = Task.CompletedTask;
+
     public Task NextWaitAsync() => _waits.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
 
-    public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+    public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
     {
         Interlocked.Add(ref _queries, request is QueryRequest ? 1 : 0);
         if (request.GetType().Name is "WatchRequest")
@@ -27,6 +29,7 @@ internal sealed class WaitingServer(IOperator server) : IOperator
             _waits.Writer.TryWrite(true);
         }
 
-        return server.RequestAsync(request, cancellationToken);
+        await (request is QueryRequest ? QueriesWaitFor : Task.CompletedTask);
+        return await server.RequestAsync(request, cancellationToken);
     }
 }
