@@ -25,6 +25,23 @@ public sealed class SessionMachineTests
         Assert.Equal((ApplyOutcome.Applied, (byte)2), (plain.Outcome, plain.Result.Span[0]));
     }
 
+    // Goal: a session in an operator's archive needs no memory, however large it is, and the state after it is restored.
+    [Fact]
+    public void A_huge_session_of_an_archive_is_passed_over()
+    {
+        byte[] piece = new byte[1 << 20], state = [];
+        using SessionSink sink = new(null, ByteSnapshot.Into(static bytes => bytes.ToArray(), bytes => state = bytes));
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        sink.Write(BitConverter.GetBytes(100 * piece.Length));
+        Enumerable.Range(0, 100).ToList().ForEach(_ => sink.Write(piece));
+        sink.Write([0, 0, 0, 0, 7]);
+        sink.Commit();
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, piece.Length);
+        Assert.Equal([7], state);
+    }
+
     // Goal: a snapshot holds sessions and state at one moment, even if commands are applied while it is read, and
     // whatever the size of the pieces in which it is read and written.
     [Theory]

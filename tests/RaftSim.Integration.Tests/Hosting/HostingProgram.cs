@@ -2,6 +2,7 @@ using System.Runtime.Loader;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftSim.Integration.Tests.Examples;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -15,6 +16,9 @@ internal static class HostingProgram
 {
     /// <summary>The argument that deletes the server's folder while it runs.</summary>
     public const string LoseFolder = "lose-folder";
+
+    /// <summary>The argument that asks the program to stop, as SIGTERM does, while its server starts.</summary>
+    public const string StopEarly = "stop-early";
 
     /// <summary>The argument that declines RaftSim's handler for uncaught exceptions.</summary>
     public const string Decline = "decline";
@@ -56,6 +60,15 @@ internal static class HostingProgram
             });
         }
 
+        if (args.Contains(StopEarly, StringComparer.Ordinal))
+        {
+            host.Services.GetRequiredService<IOptions<RaftServerOptions>>().Value.Transport = received =>
+            {
+                host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+                return new LoopbackHub().Connect(new("s1:1"), received);
+            };
+        }
+
         await host.RunAsync();
     }
 
@@ -79,6 +92,7 @@ internal static class HostingProgram
             options.Name = args[0];
             options.DataFolder = args[1];
             options.SegmentBytes = 4_096;
+            options.Address = args.Contains(StopEarly, StringComparer.Ordinal) ? new("s1:1") : options.Address;
         }
     }
 

@@ -39,6 +39,15 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Contains(reason, program.Error.Text, StringComparison.Ordinal);
     }
 
+    // Goal: a stop during the start is no failure.
+    [Fact]
+    public async Task Stop_during_the_start_ends_the_program_with_exit_code_0()
+    {
+        await using ChildServer program = Start("s1", HostingProgram.StopEarly);
+
+        Assert.Equal((0, ""), (await program.EndAsync(), program.Error.Text));
+    }
+
     // Goal: a program that declines the handler of AddRaftServer handles an uncaught failure in its own way.
     [Theory]
     [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline)]

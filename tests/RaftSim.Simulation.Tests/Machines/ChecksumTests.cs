@@ -90,6 +90,28 @@ public sealed class ChecksumTests
         Assert.EndsWith("differs from that of the majority", refusal.Text, StringComparison.Ordinal);
     }
 
+    // Goal: a follower gets its snapshot from the next leader, and not from one that differs.
+    [Fact]
+    public void A_leader_that_differs_sends_no_snapshot()
+    {
+        SimWorld world = Start(5, hasChecksum: true, static (_, options) =>
+            options with { SnapshotEntries = 5, TrailingEntries = 0, ReconciliationEnabled = false });
+        int wrong = world.Leader!.Value, behind = world.Next(wrong);
+        world.Network.Rule = (_, _, envelope) =>
+            envelope.Message.Raft is { Kind: RaftMessageKind.TimeoutNow } ? Verdict.Drop : Verdict.Keep;
+        world.Kill(behind);
+        Drift(world, wrong);
+        Write(world, 30);
+        world.Await(() => world.Node(wrong).Divergence.IsFound, "the difference");
+
+        world.Restart(behind);
+        world.RunFor(Duration.Seconds(10));
+
+        Assert.Equal((wrong, true), (world.Leader, world.Status(behind).LastIndex < world.Status(wrong).LogStart.Index));
+        world.Network.Rule = null;
+        world.Await(() => world.Status(behind).Applied == world.Committed, "a snapshot from the next leader");
+    }
+
     // Goal: without a majority for any state, all servers are reported, none loses its vote, and writes continue.
     [Theory]
     [InlineData(2)]
@@ -171,10 +193,14 @@ public sealed class ChecksumTests
         Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
     }
 
-    private static SimWorld Start(int servers, bool hasChecksum)
+    private static SimWorld Start(int servers, bool hasChecksum, Func<int, ServerOptions, ServerOptions>? configure = null)
     {
-        SimWorld world = new(
-            1, servers, new SimOptions { StateMachine = () => new DriftingMachine(hasChecksum), EncodesMessages = true });
+        SimWorld world = new(1, servers, new SimOptions
+        {
+            StateMachine = () => new DriftingMachine(hasChecksum),
+            EncodesMessages = true,
+            Configure = configure ?? (static (_, options) => options),
+        });
         world.RunFor(Duration.Seconds(8));
         Write(world, 1);
         world.RunFor(Duration.Seconds(2));

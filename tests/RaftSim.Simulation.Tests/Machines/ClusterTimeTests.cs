@@ -53,6 +53,20 @@ public sealed class ClusterTimeTests
         Assert.Equal(last, world.Committed);
     }
 
+    // Goal: a leader that has led for a while writes the time every 5 s and when an alarm is due, and no more often.
+    [Fact]
+    public void An_old_leader_seldom_writes_the_time()
+    {
+        SimWorld world = new(1, 3, new() { StateMachine = () => new AlarmMachine(_ => { }) });
+        world.RunFor(Duration.Seconds(40));
+        LogIndex set = world.Committed.Next;
+
+        world.Request(0, new ProposeRequest(AlarmMachine.Set(18_000)));
+        world.RunFor(Duration.Seconds(40));
+
+        Assert.Equal(set + 4, world.Committed);
+    }
+
     // Goal: time passes although leadership moves again and again, however short the terms are.
     [Theory]
     [InlineData(4_000)]

@@ -77,6 +77,36 @@ public sealed class StateOnDiskTests
         Assert.Equal((LogIndex.Zero, stored), (world.Status(follower).LogStart.Index, world.Status(follower).LastIndex));
     }
 
+    // Goal: release 0.2.0 could leave a state that is ahead of the log. A server starts from it, and keeps the log until a stub
+    // replaces it. So the tools can read the folder even if a full disk delays the stub.
+    [Fact]
+    public void A_log_that_the_state_has_overtaken_waits_for_the_stub()
+    {
+        SimWorld world = new(seed: 1, servers: 3, new SimOptions
+        {
+            StateMachine = () => new DiskTallyMachine(Duration.Zero), IsChecked = false,
+        });
+        int leader = world.AwaitLeader(), follower = world.Next(leader);
+        world.RunFor(Duration.Seconds(3));
+        SimDisk earlier = new(new Prng(1), new SimDiskOptions(), static (_, _) => { });
+        earlier.CopyFrom(world.At(follower).Disk, new Prng(1));
+        LogIndex applied = world.Commit(leader, "only in the state of one follower");
+        world.RunFor(Duration.Seconds(3));
+        world.Crash(follower);
+        world.At(follower).Disk.Wipe();
+        world.At(follower).Disk.CopyFrom(earlier, new Prng(1));
+        world.FillDisk(follower, isFull: true);
+
+        world.Restart(follower);
+        world.RunFor(Duration.Seconds(3));
+
+        Assert.Equal(applied, world.Status(follower).LogStart.Index);
+        Assert.Null(new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
+        world.FillDisk(follower, isFull: false);
+        world.Commit(leader, "written");
+        world.Await(() => world.Status(follower).DurableIndex >= world.Committed, "a new entry on the follower's disk");
+    }
+
     // Goal: no restore begins while a voter needs a snapshot, because it could get none until the restore has ended.
     [Fact]
     public void A_restore_waits_for_voters_that_need_a_snapshot()

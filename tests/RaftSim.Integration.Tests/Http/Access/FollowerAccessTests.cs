@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -72,6 +73,31 @@ public sealed class FollowerAccessTests
         Assert.Equal(403, (await lagging.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
     }
 
+    // Goal: a deleted token reads nothing from a follower whose state machine holds up the log.
+    [Fact]
+    public async Task A_slow_state_machine_keeps_no_token_valid()
+    {
+        using ManualResetEventSlim goesOn = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: name => new Slow(name is "s3" ? goesOn : null),
+            configure: static options => options.LogMemoryBytes = 1 << 20);
+        (LocalServer leader, LocalServer slow) = (cluster.Servers[0], cluster.Servers[2]);
+        await Quick.LeadAsync(cluster, leader);
+        await using GuardedApi first = await OfAsync(leader), behind = await OfAsync(slow);
+        await first.BootstrapAsync();
+        await first.PutPolicyAsync("ops");
+        (string accessor, string secret) = await first.NewTokenAsync();
+        Assert.Equal(200, (await behind.GetAsync("/v1/operator/autopilot/configuration", secret)).Status);
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => leader.RequestAsync(new ProposeRequest(new byte[100_000]))));
+
+        await first.SendAsync("DELETE", "token/" + accessor);
+        await Quick.UntilAsync(cluster, () => slow.Status.Commit >= leader.Status.Commit);
+
+        Reply reply = await behind.GetAsync("/v1/operator/autopilot/configuration", secret);
+        goesOn.Set();
+        Assert.Equal(403, reply.Status);
+    }
+
     // Goal: a server that has lost its leader before it has applied its own log accepts no token of its snapshot.
     [Fact]
     public async Task A_server_that_has_not_applied_its_log_knows_no_token()
@@ -95,5 +121,10 @@ public sealed class FollowerAccessTests
         await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
         await Quick.UntilAsync(cluster, async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
         return cluster;
+    }
+
+    private sealed class Slow(ManualResetEventSlim? goesOn) : IStateMachine
+    {
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => goesOn?.Wait(Quick.SafetyNet);
     }
 }
