@@ -27,12 +27,14 @@ internal sealed class CoreSource
         """;
 
     private readonly CSharpCompilation _clean;
+    private readonly string[] _projects;
 
-    /// <summary>Builds the simulator of a checkout, which also generates a part of the source of Core.</summary>
-    public CoreSource(string root)
+    /// <summary>Builds the simulator of a checkout or its tests, which also generates a part of the source of Core.</summary>
+    public CoreSource(string root, bool hasTests = false)
     {
         Root = Path.GetFullPath(root);
-        Tool.Run(Root, "dotnet", "build", "src/RaftSim.Simulation", "-p:Lint=false", "-nologo", "-v", "quiet");
+        _projects = hasTests ? [.. TestCases.Projects.Select(name => $"tests/{name}")] : ["src/RaftSim.Simulation"];
+        Array.ForEach(_projects, one => Tool.Run(Root, "dotnet", "build", one, "-p:Lint=false", "-nologo", "-v", "quiet"));
         string core = Path.Combine(Root, "src/RaftSim.Core");
         IEnumerable<string> written = FilesOf(core).Where(file => Path.GetRelativePath(core, file).Split('/', '\\')[0] != "obj");
         IEnumerable<SyntaxTree> trees = written.Concat(FilesOf(Path.Combine(core, "obj/Debug"))).Select(file =>
@@ -62,16 +64,11 @@ internal sealed class CoreSource
         return !_clean.ReplaceSyntaxTree(clean, changed).GetSemanticModel(changed).GetDiagnostics(member.Span).Any(IsError);
     }
 
-    /// <summary>Fills a folder with this program, the checkout's simulator, and Core with a switch for each bug.</summary>
+    /// <summary>Fills a folder with this program, what was built of the checkout, and Core with a switch for each bug.</summary>
     public void Build(IReadOnlyList<Bug> bugs, string folder)
     {
-        Directory.CreateDirectory(folder);
-        string simulator = Path.Combine(Root, "src/RaftSim.Simulation/bin/Debug/net10.0/RaftSim.Simulation.dll");
-        foreach (string file in Directory.GetFiles(AppContext.BaseDirectory).Append(simulator))
-        {
-            File.Copy(file, Path.Combine(folder, Path.GetFileName(file)), overwrite: true);
-        }
-
+        Copy(AppContext.BaseDirectory, folder);
+        Array.ForEach(_projects, project => Copy(Path.Combine(Root, project, "bin/Debug/net10.0"), folder));
         CSharpCompilation compilation = bugs
             .SelectMany((bug, number) => bug.Edits.Select(edit => (Edit: edit, Bug: number)))
             .GroupBy(each => each.Edit.Node.SyntaxTree)
@@ -82,6 +79,16 @@ internal sealed class CoreSource
         {
             throw new InvalidOperationException(
                 $"Core does not compile with the bugs:\n{string.Join('\n', result.Diagnostics.Where(IsError))}");
+        }
+    }
+
+    private static void Copy(string from, string to)
+    {
+        foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(to, Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy, overwrite: true);
         }
     }
 

@@ -15,8 +15,8 @@ internal static class DrawReport
             .ToDictionary(fields => fields[0], fields => fields[1], StringComparer.Ordinal);
         foreach (Suspect suspect in suspects.OrderBy(suspect => suspect.Found is null))
         {
-            string fate = suspect.Found is var (seed, checker)
-                ? Invariant($"found by {checker} at seed {seed}")
+            string fate = suspect.Found is var (trial, checker)
+                ? "found by " + (trial.Test?.Split('(')[0] ?? Invariant($"{checker} at seed {trial.Seed}"))
                 : Invariant($"{LabelOf(suspect)}, ran in {suspect.Reached} seeds")
                     + (suspect.HasChangedRun ? ", changes runs" : "");
             Console.WriteLine($"{suspect.Bug.Name}  {fate,-48}  {suspect.Bug.Description}");
@@ -27,7 +27,9 @@ internal static class DrawReport
         int harmful = found + survivors.Count(label => !_benign.Contains(label));
         IEnumerable<string> counts = survivors.CountBy(label => label, StringComparer.Ordinal)
             .Select(count => Invariant($", {count.Value} {count.Key}")).Order(StringComparer.Ordinal);
-        Console.WriteLine(Invariant($"{suspects.Count} mutations: {found} found{string.Concat(counts)}"));
+        int byTests = suspects.Count(suspect => suspect.Found?.Trial.Test is not null);
+        Console.WriteLine(Invariant(
+            $"{suspects.Count} mutations: {found - byTests} found by seeds, {byTests} by tests{string.Concat(counts)}"));
         Console.WriteLine(Invariant($"found {found} of {harmful} harmful ones, {100.0 * found / Math.Max(harmful, 1):F0} %"));
 
         string LabelOf(Suspect suspect) => labels.GetValueOrDefault(suspect.Bug.Name, "unread");

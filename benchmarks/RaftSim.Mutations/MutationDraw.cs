@@ -20,9 +20,9 @@ internal static class MutationDraw
     /// Returns the mutations that compile and have the lowest hashes of the seed and their place. So a change elsewhere in
     /// the source leaves a draw nearly the same.
     /// </summary>
-    public static List<Bug> Of(CoreSource source, int seed, int count)
+    public static List<Bug> Of(CoreSource source, int seed, int count, string[] files)
     {
-        SyntaxNode[] nodes = [.. NodesOf(source).Where(IsInBody)];
+        SyntaxNode[] nodes = [.. NodesOf(source).Where(IsInBody).Where(IsWanted)];
         List<Bug> drawn = [];
         for (int kind = 0; kind < _kinds.Length; kind++)
         {
@@ -39,6 +39,9 @@ internal static class MutationDraw
         }
 
         return drawn;
+
+        bool IsWanted(SyntaxNode node) =>
+            files is [] || Array.Exists(files, part => node.SyntaxTree.FilePath.Contains(part, StringComparison.Ordinal));
     }
 
     /// <summary>Returns the code from which mutations are drawn.</summary>

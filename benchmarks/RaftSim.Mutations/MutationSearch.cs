@@ -13,12 +13,12 @@ internal sealed class Suspect(int number, Bug bug)
     /// <summary>Whether it has changed a run in which it was the only bug.</summary>
     public bool HasChangedRun { get; set; }
 
-    public (ulong Seed, string Checker)? Found { get; set; }
+    public (Trial Trial, string Checker)? Found { get; set; }
 }
 
 /// <summary>
-/// Looks for mutations, seed after seed. Those that survive their first seeds share a run, since most of them change little.
-/// A find counts only if the mutation fails the seed alone, so sharing can lose a find but never adds one.
+/// Looks for mutations, seed after seed and test after test. Those that survive their first seeds share a run, since most of
+/// them change little. A find counts only if the mutation fails alone, so sharing can lose a find but never adds one.
 /// </summary>
 internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bugs, int together)
 {
@@ -38,22 +38,34 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
             .Concat(live.Where(suspect => suspect.Reached > SeedsAlone).Chunk(together));
         foreach (Suspect[] group in groups)
         {
-            Try(seed, group, clean);
+            Try(new Trial(seed, []), group, clean);
         }
     }
 
-    private void Try(ulong seed, Suspect[] group, Outcome clean)
+    /// <summary>A test that also fails without a bug finds nothing. Some do, because Core has switches.</summary>
+    public void Try(string test)
     {
-        Outcome outcome = simulator.Run(seed, [.. group.Select(suspect => suspect.Number)]);
+        Trial trial = new(0, [], test);
+        int[] live = [.. Suspects.Where(suspect => suspect.Found is null).Select(suspect => suspect.Number)];
+        if (live.Length > 0 && simulator.Run(trial with { Bugs = live }).Checker is not null
+            && simulator.Run(trial) is { Checker: null } clean && live.Intersect(clean.Reached).ToArray() is [_, ..] reached)
+        {
+            Try(trial, Array.ConvertAll(reached, number => Suspects[number]), clean);
+        }
+    }
+
+    private void Try(Trial trial, Suspect[] group, Outcome clean)
+    {
+        Outcome outcome = simulator.Run(trial with { Bugs = [.. group.Select(suspect => suspect.Number)] });
         if (group is [Suspect alone])
         {
             alone.HasChangedRun |= outcome.Trace != clean.Trace;
-            alone.Found = outcome.Checker is { } checker ? (seed, checker) : null;
+            alone.Found = outcome.Checker is { } checker ? (trial, checker) : null;
         }
         else if (outcome.Checker is not null)
         {
-            Try(seed, group[..(group.Length / 2)], clean);
-            Try(seed, group[(group.Length / 2)..], clean);
+            Try(trial, group[..(group.Length / 2)], clean);
+            Try(trial, group[(group.Length / 2)..], clean);
         }
     }
 }

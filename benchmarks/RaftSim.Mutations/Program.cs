@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using static System.FormattableString;
 
 namespace RaftSim.Mutations;
@@ -11,6 +12,12 @@ internal static class Program
         if (arguments is ["worker"])
         {
             Worker.Serve();
+            return 0;
+        }
+
+        if (arguments is ["tests"])
+        {
+            Console.WriteLine(JsonSerializer.Serialize(new TestCases().Names));
             return 0;
         }
 
@@ -36,14 +43,19 @@ internal static class Program
         Option<int> seeds = Number("--seeds", "How many worlds look for each", 300);
         Option<int> together = Number("--together", "How many survivors share a run; 1 is exact and slow", 12);
         Option<string[]> only = Only();
-        Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds find.")
+        Option<string[]> files = Texts("--files", "Draws only from the files whose paths contain one of these");
+        Option<string[]> tests = Texts("--tests", "Asks only the tests whose names contain one of these");
+        Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/Mutants instead" };
+        Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds or tests find.")
         {
-            draw, count, seeds, together, only,
+            draw, count, seeds, together, only, files, tests, planted,
         };
         command.SetAction(given =>
         {
-            CoreSource source = new(".");
-            List<Bug> drawn = MutationDraw.Of(source, given.GetValue(draw), given.GetValue(count));
+            CoreSource source = new(".", hasTests: true);
+            List<Bug> drawn = given.GetValue(planted)
+                ? [.. PlantedBugs.NamesIn(".").Select(name => PlantedBugs.Read(source, name))]
+                : MutationDraw.Of(source, given.GetValue(draw), given.GetValue(count), given.GetValue(files) ?? []);
             string[] names = Select(drawn.Select(bug => bug.Name), given.GetValue(only));
             Bug[] bugs = [.. drawn.Where(bug => names.Contains(bug.Name))];
             using Simulator simulator = Simulator.Build(source, bugs);
@@ -55,6 +67,8 @@ internal static class Program
                 Console.Error.Write(seed % 20 == 0 ? Invariant($"{left} survive {seed} seeds\n") : "");
             }
 
+            string[] parts = given.GetValue(tests) is [_, ..] some ? some : [""];
+            simulator.Tests().Where(test => parts.Any(test.Contains)).ToList().ForEach(search.Try);
             DrawReport.Print(source.Root, search.Suspects);
         });
         return command;
@@ -111,8 +125,10 @@ internal static class Program
                 : throw new InvalidOperationException($"--only {start}: the name of no bug starts like that");
     }
 
-    private static Option<string[]> Only() =>
-        new("--only") { Description = "Only the bugs with names that start like these", AllowMultipleArgumentsPerToken = true };
+    private static Option<string[]> Only() => Texts("--only", "Only the bugs with names that start like these");
+
+    private static Option<string[]> Texts(string name, string description) =>
+        new(name) { Description = description, AllowMultipleArgumentsPerToken = true };
 
     private static Option<int> Number(string name, string description, int usual)
     {

@@ -11,15 +11,17 @@ internal sealed class Simulator : IDisposable
     // Several times as long as the slowest clean world takes in a new process.
     private static readonly TimeSpan _hangsAfter = TimeSpan.FromSeconds(30);
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftsim-bugs-");
+    private readonly DirectoryInfo _folder;
     private readonly Dictionary<ulong, Outcome> _clean = [];
     private Process? _worker;
 
-    private Simulator() { }
+    // Some tests look for files of the checkout above their own folder.
+    private Simulator(string root) => _folder = Directory.CreateDirectory(
+        Path.Combine(root, "src/RaftSim.Simulation/bin", $"bugs-{Path.GetRandomFileName()}"));
 
     public static Simulator Build(CoreSource source, IReadOnlyList<Bug> bugs)
     {
-        Simulator simulator = new();
+        Simulator simulator = new(source.Root);
         try
         {
             source.Build(bugs, simulator._folder.FullName);
@@ -42,11 +44,17 @@ internal sealed class Simulator : IDisposable
                 FormattableString.Invariant($"seed {seed} fails without a bug: {outcome.Checker}"));
     }
 
-    public Outcome Run(ulong seed, params int[] bugs)
+    /// <summary>Returns the names of the tests, if the source was built with them.</summary>
+    public string[] Tests() =>
+        JsonSerializer.Deserialize<string[]>(Tool.Run(_folder.FullName, "dotnet", "RaftSim.Mutations.dll", "tests"))!;
+
+    public Outcome Run(ulong seed, params int[] bugs) => Run(new Trial(seed, bugs));
+
+    public Outcome Run(Trial trial)
     {
         _worker ??= Start();
         TimeSpan before = _worker.TotalProcessorTime, spent = TimeSpan.Zero;
-        _worker.StandardInput.WriteLine(JsonSerializer.Serialize(new Trial(seed, bugs)));
+        _worker.StandardInput.WriteLine(JsonSerializer.Serialize(trial));
         Task<string?> line = _worker.StandardOutput.ReadLineAsync();
         while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < _hangsAfter)
         {
@@ -74,6 +82,7 @@ internal sealed class Simulator : IDisposable
         string program = Path.Combine(_folder.FullName, "RaftSim.Mutations.dll");
         Process worker = Process.Start(new ProcessStartInfo("dotnet", [program, "worker"])
         {
+            WorkingDirectory = _folder.FullName,
             UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -5,8 +5,8 @@ namespace RaftSim.Mutations;
 /// <summary>Runs another program to its end.</summary>
 internal static class Tool
 {
-    /// <summary>Throws <see cref="InvalidOperationException"/> with the program's output if it fails.</summary>
-    public static void Run(string folder, string program, params string[] arguments)
+    /// <summary>Returns its output. Throws <see cref="InvalidOperationException"/> with that if it fails.</summary>
+    public static string Run(string folder, string program, params string[] arguments)
     {
         using Process process = Process.Start(new ProcessStartInfo(program, arguments)
         {
@@ -19,5 +19,7 @@ internal static class Tool
             throw new InvalidOperationException(
                 $"{program} {string.Join(' ', arguments)} failed in {folder}\n{output}".TrimEnd());
         }
+
+        return output;
     }
 }

@@ -3,11 +3,11 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Mutations;
 
-/// <summary>A default world with some bugs switched on.</summary>
-internal sealed record Trial(ulong Seed, int[] Bugs);
+/// <summary>A default world, or else a test, with some bugs switched on.</summary>
+internal sealed record Trial(ulong Seed, int[] Bugs, string? Test = null);
 
 /// <summary>The result of a trial.</summary>
-/// <param name="Checker">The checker that failed; <see langword="null"/> if the world passed.</param>
+/// <param name="Checker">The checker or test that failed; <see langword="null"/> if none has.</param>
 /// <param name="Seconds">The processor time that it took.</param>
 internal sealed record Outcome(string? Checker, double Seconds)
 {
@@ -19,7 +19,7 @@ internal sealed record Outcome(string? Checker, double Seconds)
     public int[] Reached { get; init; } = [];
 }
 
-/// <summary>The process that runs worlds: a line of input is a trial, and a line of output its outcome.</summary>
+/// <summary>The process that runs worlds and tests: a line of input is a trial, and a line of output its outcome.</summary>
 internal static class Worker
 {
     public static void Serve()
@@ -27,19 +27,24 @@ internal static class Worker
         Type switches = typeof(Duration).Assembly.GetType(CoreSource.Switches, throwOnError: true)!;
         bool[] on = (bool[])switches.GetField("On")!.GetValue(null)!;
         bool[] reached = (bool[])switches.GetField("Reached")!.GetValue(null)!;
+        Lazy<TestCases> tests = new(static () => new());
+        TextWriter output = Console.Out;
+        Console.SetOut(TextWriter.Null);
         while (Console.ReadLine() is { } line)
         {
             Trial trial = JsonSerializer.Deserialize<Trial>(line)!;
             Array.Clear(on);
+            TestCases? cases = trial.Test is null ? null : tests.Value;
             Array.Clear(reached);
             Array.ForEach(trial.Bugs, bug => on[bug] = true);
             TimeSpan before = Environment.CpuUsage.TotalTime;
-            SimulationResult result = SimWorld.Swarm(trial.Seed).Run(Duration.Seconds(60));
-            Console.WriteLine(JsonSerializer.Serialize(
-                new Outcome(result.Violation?.Checker, (Environment.CpuUsage.TotalTime - before).TotalSeconds)
+            SimulationResult? result = cases is null ? SimWorld.Swarm(trial.Seed).Run(Duration.Seconds(60)) : null;
+            string? failed = cases?.Passes(trial.Test!) == false ? trial.Test : result?.Violation?.Checker;
+            output.WriteLine(JsonSerializer.Serialize(
+                new Outcome(failed, (Environment.CpuUsage.TotalTime - before).TotalSeconds)
                 {
-                    VirtualSeconds = result.Elapsed.Nanos / 1e9,
-                    Trace = result.TraceHash,
+                    VirtualSeconds = (result?.Elapsed.Nanos ?? 0) / 1e9,
+                    Trace = result?.TraceHash ?? 0,
                     Reached = [.. Enumerable.Range(0, reached.AsSpan().LastIndexOf(true) + 1).Where(bug => reached[bug])],
                 }));
         }

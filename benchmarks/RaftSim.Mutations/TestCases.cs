@@ -1,0 +1,62 @@
+using System.Reflection;
+using Xunit.Abstractions;
+using Xunit.Sdk;
+
+namespace RaftSim.Mutations;
+
+/// <summary>Runs single tests in this process, where bugs can be switched. Tests with real servers are not among them.</summary>
+internal sealed class TestCases
+{
+    private readonly SortedDictionary<string, (AssemblyName Project, ITestCase Case)> _cases = new(StringComparer.Ordinal);
+
+    public TestCases()
+    {
+        foreach (string project in Projects)
+        {
+            Assembly tests = Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project + ".dll"));
+            using XunitTestFramework xunit = new(new Messages());
+            Messages found = new();
+            xunit.GetDiscoverer(Reflector.Wrap(tests)).Find(includeSourceInformation: false, found, new Defaults());
+            foreach (ITestCaseDiscoveryMessage one in found.All.OfType<ITestCaseDiscoveryMessage>())
+            {
+                // Long arguments are cut off in a name.
+                string name = one.TestCase.DisplayName;
+                _cases[_cases.ContainsKey(name) ? $"{name} {one.TestCase.UniqueID}" : name] = (tests.GetName(), one.TestCase);
+            }
+        }
+    }
+
+    public static IReadOnlyList<string> Projects { get; } = ["RaftSim.Core.Tests", "RaftSim.Simulation.Tests"];
+
+    public IEnumerable<string> Names => _cases.Keys;
+
+    public bool Passes(string name)
+    {
+        using XunitTestFramework xunit = new(new Messages());
+        Messages results = new();
+        xunit.GetExecutor(_cases[name].Project).RunTests([_cases[name].Case], results, new Defaults());
+        return !results.All.OfType<IFailureInformation>().Any();
+    }
+
+    private sealed class Messages : LongLivedMarshalByRefObject, IMessageSink
+    {
+        private readonly List<IMessageSinkMessage> _messages = [];
+        private readonly TaskCompletionSource<List<IMessageSinkMessage>> _all = new();
+
+        // Waits for the last message.
+        public List<IMessageSinkMessage> All => _all.Task.Result;
+
+        public bool OnMessage(IMessageSinkMessage message)
+        {
+            _messages.Add(message);
+            return message is not (IDiscoveryCompleteMessage or ITestAssemblyFinished) || _all.TrySetResult(_messages);
+        }
+    }
+
+    private sealed class Defaults : ITestFrameworkDiscoveryOptions, ITestFrameworkExecutionOptions
+    {
+        public TValue GetValue<TValue>(string name) => default!;
+
+        public void SetValue<TValue>(string name, TValue value) { }
+    }
+}
