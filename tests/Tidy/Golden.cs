@@ -41,17 +41,17 @@ internal static class Golden
         ];
     }
 
-    // Returns the folder of the running test project, which contains its assembly.
+    // Returns the folder of the running test project.
     private static string ProjectFolder()
     {
         for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
         {
-            if (folder.EnumerateFiles("*.csproj").Any())
+            if (folder.EnumerateFiles("RaftSim.sln").Any())
             {
-                return folder.FullName;
+                return Path.Combine(folder.FullName, "tests", typeof(Golden).Assembly.GetName().Name!);
             }
         }
 
-        throw new InvalidOperationException($"No project above {AppContext.BaseDirectory}.");
+        throw new InvalidOperationException($"No solution above {AppContext.BaseDirectory}.");
     }
 }

@@ -99,7 +99,7 @@ internal sealed record SimulationRequest(
     /// <summary>Creates the world of one seed.</summary>
     public SimWorld World(ulong seed, TextWriter? trace = null)
     {
-        SimWorld world = SimWorld.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Adjust ?? (options => options))
+        SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Adjust ?? (options => options))
             .AdjustedBy(AdjustOption);
         world.Trace = trace;
         return IsRange ? world : world.WithRequirements(Requirements);

@@ -33,6 +33,11 @@ internal sealed class UpgradePlan
         IEnumerable<PolicyServer> able = _isShort ? view.Eligible : NewSide();
         PolicyServer[] pool = [.. _lack.Length > 0 ? OldSide() : able];
         Goal = VoterGoal.Of(pool, view.Config);
+        for (int i = 0; i < Goal.Promote.Count; i++)
+        {
+            Goal.Promote[i] = NameVersion(Goal.Promote[i]);
+        }
+
         Status = StatusOf();
     }
 
@@ -92,6 +97,12 @@ internal sealed class UpgradePlan
             return _targets.Count(static server => server.Votes && server.IsHealthy) >= AutopilotEngine.Quorum(voters);
         }
     }
+
+    // The goal knows only one side of the upgrade, but the zone may have a voter on the other side.
+    private WantedChange NameVersion(WantedChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
+        && ZonesServedBy(_view.Eligible.Where(static server => server.Votes)).Contains(change.Server.Zone)
+            ? change with { Reason = change.Reason with { Text = $"{change.Reason.Text} that runs {change.Server.Version}" } }
+            : change;
 
     // Returns why the newer servers cannot take over yet; empty if they can.
     private string WhatLacks()

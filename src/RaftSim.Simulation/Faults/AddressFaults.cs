@@ -44,17 +44,17 @@ internal static class AddressFaults
         ServerAddress[] addresses = [.. moved.Select(world.AddressOf)];
         addresses = isPassedOn
             ? [.. addresses[1..], addresses[0]]
-            : [.. moved.Select(_ => world.NewAddress())];
+            : [.. moved.Select(_ => world.Addresses.NewAddress())];
         int[] stopped = isKept ? moved : here;
         foreach (int server in stopped)
         {
             Stop(strike, server);
         }
 
-        world.Move(moved, addresses);
+        world.Addresses.Move(moved, addresses);
         foreach (int server in stopped)
         {
-            world.Enlist(server, isWhole: !isKept);
+            world.Addresses.Enlist(server, isWhole: !isKept);
             strike.RestartLater(server, strike.Draw.At(server).Around(StrikePartKey.Down, Duration.Seconds(1)));
         }
 
@@ -83,10 +83,10 @@ internal static class AddressFaults
         bool isUpdated = strike.Draw.PerMille(MoveKey.IsUpdated, 500);
         ProcessFaults.OneByOne(strike, server =>
         {
-            if (!moved.Contains(server) && (isUpdated || strike.World.IsListUseless(server)))
+            if (!moved.Contains(server) && (isUpdated || strike.World.Addresses.IsListUseless(server)))
             {
                 strike.StopAndRestart(server, Duration.Milliseconds(100));
-                strike.World.Enlist(server);
+                strike.World.Addresses.Enlist(server);
             }
         });
     }

@@ -149,10 +149,10 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
                 onEffect();
                 break;
             case 2:
-                world.CrashAtIo(victim, 1 + draw.Below(BlowKey.Operation, 4), onEffect);
+                world.Disks.CrashAtIo(victim, 1 + draw.Below(BlowKey.Operation, 4), onEffect);
                 break;
             case 3:
-                world.Pause(victim, span, onEffect);
+                world.Processes.Pause(victim, span, onEffect);
                 break;
             case 4 when strike.Budget.MayLose(victim):
                 world.Wipe(victim);
@@ -178,7 +178,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
                 break;
             case CrashBeforeSync:
                 SimDiskCrash loss = (SimDiskCrash)(1 + draw.Below(RestartedKey.Loss, (int)SimDiskCrash.Each));
-                world.CrashBeforeSync(victim, loss, Counted(Occasion.RestartedUnsynced));
+                world.Disks.CrashBeforeSync(victim, loss, Counted(Occasion.RestartedUnsynced));
                 break;
             case LateAnswers when strike.AnswerLate(victim):
                 Counted(Occasion.LateAnswers)();
@@ -198,7 +198,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
 
     // Counts the strike when it first has an effect, and records that this occasion was struck.
     private Action Counted(Occasion? occasion = null) =>
-        strike.NextBite() + (() => strike.World.Struck(occasion ?? _occasion));
+        strike.NextBite() + (() => strike.World.Checkers.States.Struck(occasion ?? _occasion));
 
     // Returns the server that an occasion is about; null if this is not the occasion that the ambush waits for.
     private int? SubjectOf(in ServerObservation seen) => _occasion switch

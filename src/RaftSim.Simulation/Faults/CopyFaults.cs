@@ -23,8 +23,8 @@ internal static class CopyFaults
     {
         SimWorld world = strike.World;
         int original = strike.LeaderOrServer;
-        bool isInPlace = strike.Draw.PerMille(CopyKey.IsInPlace, 500) && world.MayCopy(original, isInPlace: true);
-        if (world.Committed == LogIndex.Zero || !world.MayCopy(original, isInPlace))
+        bool isInPlace = strike.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Copies.MayCopy(original, isInPlace: true);
+        if (world.Committed == LogIndex.Zero || !world.Copies.MayCopy(original, isInPlace))
         {
             return;
         }

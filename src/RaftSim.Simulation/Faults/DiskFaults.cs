@@ -83,7 +83,7 @@ internal static class DiskFaults
 
     private static void Rot(FaultStrike strike) => WhenAllowed(strike, () =>
     {
-        strike.World.Rot(strike.Server, strike.Draw.Stream());
+        strike.World.Disks.Rot(strike.Server, strike.Draw.Stream());
         EndDoom(strike);
     });
 
@@ -91,7 +91,7 @@ internal static class DiskFaults
         strike.Draw.Between(DoomKey.Doom, Duration.Zero, _doom),
         () =>
         {
-            if (strike.World.EndDoom(strike.Server))
+            if (strike.World.Disks.EndDoom(strike.Server))
             {
                 strike.CrashAndRestart(strike.Server, strike.Span);
             }

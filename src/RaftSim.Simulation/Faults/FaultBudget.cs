@@ -69,7 +69,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     {
         ServerOptions options = world.Servers[server].Options;
         return !options.WaitToJoin && options.Join.Count == 0
-            && !world.Servers.ToArray().Take(options.Peers.Count).Any(listed => listed.Number != server && KeepsLog(listed));
+            && !world.Servers.Take(options.Peers.Count).Any(listed => listed.Number != server && KeepsLog(listed));
     }
 
     private static bool KeepsLog(SimServer server) =>
@@ -94,7 +94,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
             }
 
             (int lost, int doubtful) = Count(configuration, losing);
-            int voters = Math.Min(configuration.VoterCount, world.FewestVoters);
+            int voters = Math.Min(configuration.VoterCount, world.Membership.FewestVoters);
             if (2 * lost > voters - doubtful - removals - 1)
             {
                 return false;
@@ -110,7 +110,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     /// </summary>
     public bool IsRecoverable(params int[] moved)
     {
-        LogIndex newest = world.Servers.ToArray().Where(server => server.Status.Commit == world.Committed)
+        LogIndex newest = world.Servers.Where(server => server.Status.Commit == world.Committed)
             .Select(server => server.Status.ConfigurationIndex).DefaultIfEmpty().Max();
         foreach (SimServer server in world.Servers)
         {

@@ -7,7 +7,7 @@ internal static class FaultCatalogue
         [
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CopyFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
-            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. MeetingFaults.All,
+            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. StrangerFaults.All,
             .. TightSpots.All, .. Lasting,
         ]);
 
@@ -27,6 +27,9 @@ internal static class FaultCatalogue
     /// Returns whether a kind strikes now and then, instead of affecting messages or clocks all the time.
     /// </summary>
     public static bool Strikes(FaultKind kind) => _entries[(int)kind].Strike is not null;
+
+    /// <summary>Returns the share of the worlds that have a kind; <see langword="null"/> if the seed decides.</summary>
+    public static int? PerMille(FaultKind kind) => _entries[(int)kind].PerMille;
 
     /// <summary>Strikes a world. Does nothing if this kind cannot strike the world now.</summary>
     public static void Strike(FaultKind kind, FaultStrike strike) => _entries[(int)kind].Strike!(strike);
@@ -62,5 +65,9 @@ internal static class FaultCatalogue
     /// The average number of seconds between two faults. The worlds have a quarter of that to twice as much.
     /// </param>
     /// <param name="Strike">The action that carries out the fault.</param>
-    internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultStrike>? Strike = null);
+    /// <param name="PerMille">
+    /// The share of the worlds that have the kind, if quiet ones should have it as often as storms. That suits the kinds that
+    /// find the most defects, and the procedures of operators, which achieve little in a storm.
+    /// </param>
+    internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultStrike>? Strike = null, int? PerMille = null);
 }

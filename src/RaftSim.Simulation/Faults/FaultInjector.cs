@@ -23,7 +23,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private readonly SortedDictionary<int, Ending> _open = [];
     private readonly List<ILookout> _lookouts = [];
     private readonly PerServer<TokenGate?> _gates = new(_ => null);
-    private readonly IReadOnlyList<Decision>? _only = world.OnlyStrikes;
+    private readonly IReadOnlyList<Decision>? _only = world.Filter.OnlyStrikes;
     private Func<bool>? _awaited;
     private long _halfAt;
     private bool _isResting;
@@ -165,7 +165,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     private void Strike(Decision decision)
     {
-        world.Begins(decision);
+        world.Filter.Begins(decision);
         FaultStrike strike = new(
             world, this, _budget, decision, _draw.At((int)decision.Fault).At(decision.Number));
         if (decision.Kind == DecisionKind.Blow)
@@ -178,7 +178,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
             FaultCatalogue.Strike(decision.Fault, strike);
         }
 
-        world.Follows(null);
+        world.Filter.Follows(null);
     }
 
     /// <summary>Registers a lookout.</summary>
@@ -280,9 +280,9 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     private void Carry(Ending ending)
     {
-        int? before = world.Follows(ending.Cause);
+        int? before = world.Filter.Follows(ending.Cause);
         ending.Action();
-        world.Follows(before);
+        world.Filter.Follows(before);
     }
 
     private int Schedule(Duration span, Ending ending)

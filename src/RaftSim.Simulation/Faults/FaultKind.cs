@@ -219,7 +219,7 @@ public enum FaultKind : byte
     /// <summary>Operators save the replicated state part by part, several at once.</summary>
     Save,
 
-    /// <summary>Servers of other clusters, and servers with wrong settings, meet a cluster in a world of its own.</summary>
+    /// <summary>A server of another cluster or region asks to join, in a world of its own.</summary>
     Strangers,
 
     /// <summary>The cluster is held in a state that is usually brief, such as a new leader that cannot commit.</summary>

@@ -5,10 +5,6 @@ namespace RaftSim.Simulation;
 /// <summary>The faults that a world can have. The seed decides how often and how hard each of them strikes.</summary>
 public sealed record FaultPlan
 {
-    private const int AmbushPerMille = 400;
-    private const int TightSpotPerMille = 500;
-    private const int MeetingPerMille = 500;
-    private const int OperatorPerMille = 300;
     private const int PolicyPerMille = 500;
 
     private FaultPlan(IReadOnlyList<FaultKind> kinds) => Kinds = kinds;
@@ -69,20 +65,11 @@ public sealed record FaultPlan
         Draw swarm = Draw.Of(seed, Concern.Swarm);
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
-        // Ambushes find the most defects, so quiet worlds have them as often as others. Faults aimed at zones and
-        // upgrades strike only where these exist. The procedures of operators achieve little in a storm.
-        // Meetings have many endings, and do not disturb the world.
+        // Faults aimed at zones and upgrades strike only where these exist, so more worlds have them.
         return
         [
-            .. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, kind switch
-            {
-                FaultKind.Ambush => AmbushPerMille,
-                FaultKind.TightSpot => TightSpotPerMille,
-                FaultKind.Strangers => MeetingPerMille,
-                FaultKind.Tokens or FaultKind.Save or FaultKind.Restore or FaultKind.Recovery or FaultKind.OldRelease
-                    or FaultKind.Upgrade => OperatorPerMille,
-                _ => IsAboutPolicy(kind) ? PolicyPerMille : perMille,
-            })),
+            .. Kinds.Where(kind => swarm.At((int)kind).PerMille(
+                PlanKey.IsIncluded, FaultCatalogue.PerMille(kind) ?? (IsAboutPolicy(kind) ? PolicyPerMille : perMille))),
         ];
     }
 

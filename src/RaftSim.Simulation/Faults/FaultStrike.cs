@@ -13,7 +13,7 @@ internal sealed class FaultStrike(
     private static readonly Duration _questionsMax = Duration.Seconds(3);
 
     // The decision that caused this strike; all consequences are attributed to it.
-    private readonly int? _cause = world.Cause;
+    private readonly int? _cause = world.Filter.Cause;
 
     public SimWorld World { get; } = world;
 
@@ -73,7 +73,7 @@ internal sealed class FaultStrike(
     /// Whether faults of zones, replicas and upgrades may strike. A world that has none of these stays as it was before
     /// such faults existed, unless the faults were requested by name.
     /// </summary>
-    public bool IsAboutPolicy => World.IsShaped || injector.IsByName;
+    public bool IsAboutPolicy => World.Membership.IsShaped || injector.IsByName;
 
     /// <summary>Counts this strike when it first has an effect, and only once.</summary>
     public Action OnEffect { get; } = world.Once(decision.Fault);
@@ -157,11 +157,11 @@ internal sealed class FaultStrike(
     public void Impairs(ReadOnlySpan<int> servers, Action end, Duration? span = null, bool isCut = false)
     {
         int[] impaired = servers.ToArray();
-        World.Impair(impaired, isCut);
+        World.Links.Impair(impaired, isCut);
         injector.EndLater(span ?? Span, _cause, () =>
         {
             end();
-            World.Recover(impaired, isCut);
+            World.Links.Recover(impaired, isCut);
         });
     }
 
@@ -217,7 +217,7 @@ internal sealed class FaultStrike(
         }
 
         bool isUp = World.IsUp(server);
-        World.Shutdown(server, () => injector.RestartLater(server, down, _cause));
+        World.Processes.Shutdown(server, () => injector.RestartLater(server, down, _cause));
         return isUp;
     }
 

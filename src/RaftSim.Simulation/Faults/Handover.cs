@@ -29,7 +29,7 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         bool isFirst = !injector.IsByName && _draw.PerMille(HandoverKey.IsFirst, 500);
         Duration start = _draw.Between(HandoverKey.Start, Duration.Zero, isFirst ? _lookEvery : duration / 4);
         Duration step = _draw.Between(HandoverKey.Step, Duration.Milliseconds(100), isFirst ? _lookEvery / 4 : _lookEvery);
-        int spare = world.Options.Newcomers - world.FewestVoters;
+        int spare = world.Options.Newcomers - world.Membership.FewestVoters;
         int late = Math.Clamp(
             isFirst ? spare : _draw.Below(HandoverKey.Late, 4), 0, Math.Min(LateMax, world.Options.Newcomers - 1));
         if (isFirst)
@@ -71,9 +71,9 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
     {
         if (isNew)
         {
-            world.Admit(server);
+            world.Membership.Admit(server);
         }
-        else if (world.Relist(server))
+        else if (world.Membership.Relist(server))
         {
             injector.RestartLater(server, Duration.Milliseconds(100));
         }
@@ -93,7 +93,7 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
 
         for (int server = 0; server < world.ServerCount; server++)
         {
-            world.Admit(server);
+            world.Membership.Admit(server);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
             && FirstToGo(info) is int old)
         {
             ServerId id = world.Status(old).Self;
-            world.Retire(old);
+            world.Membership.Retire(old);
             if (draw.PerMille(Draw.OnlyValue, 500) && world.IsUp(leader))
             {
                 world.Request(leader, new RemoveServerRequest(id.Value, null));

@@ -25,11 +25,11 @@ internal static class LeaveFaults
         }
 
         SimRequest? leave = null;
-        world.WhenStopped(server, () =>
+        world.Processes.WhenStopped(server, () =>
         {
             if (leave is { Reply: DoneReply })
             {
-                world.HasLeft(server);
+                world.Membership.HasLeft(server);
                 strike.Fired();
                 strike.RestartLater(server);
                 JoinLater(strike);
@@ -59,7 +59,7 @@ internal static class LeaveFaults
 
         if (strike.Ask(asked, new RemoveServerRequest(id.Value, null) { OnlyFailed = true }) is { } request)
         {
-            world.HasLeft(server);
+            world.Membership.HasLeft(server);
             strike.Budget.Removing(request);
             strike.Fired();
         }
@@ -72,7 +72,7 @@ internal static class LeaveFaults
         {
             if (strike.World.Leader is int leader)
             {
-                strike.World.Readmit(leader);
+                strike.World.Membership.Readmit(leader);
             }
         });
 

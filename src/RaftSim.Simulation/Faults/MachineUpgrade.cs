@@ -21,7 +21,7 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         }
 
         // A state machine in memory cannot continue from a state on disk.
-        bool movesToDisk = world.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
+        bool movesToDisk = world.Versions.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
         bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500) && !movesToDisk;
 
         // Faults that were requested by name must strike, and these cannot while a member has the oldest release.
@@ -52,7 +52,7 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         code.IsNewInstalled = isNew;
         if (code.RunsNew != isNew)
         {
-            world.Shutdown(server, () => injector.RestartLater(server, _downtime));
+            world.Processes.Shutdown(server, () => injector.RestartLater(server, _downtime));
         }
     }
 

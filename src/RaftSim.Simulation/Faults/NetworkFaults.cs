@@ -28,8 +28,8 @@ internal static class NetworkFaults
         SimWorld world = strike.World;
         if (world.ServerCount > 1)
         {
-            int split = world.Split(side, strike.OnEffect);
-            strike.Impairs(side, () => world.Rejoin(split), isCut: true);
+            int split = world.Links.Split(side, strike.OnEffect);
+            strike.Impairs(side, () => world.Links.Rejoin(split), isCut: true);
         }
     }
 

@@ -14,7 +14,7 @@ internal static class OperatorFaults
         new(FaultKind.Transfer, 15, Transfer),
         new(FaultKind.Burst, 15, Burst),
         new(FaultKind.ClockJump, 15, JumpClock),
-        new(FaultKind.Upgrade, 40, Upgrade),
+        new(FaultKind.Upgrade, 40, Upgrade, PerMille: 300),
     ];
 
     private static void Configure(FaultStrike strike)
@@ -32,7 +32,7 @@ internal static class OperatorFaults
         {
             EnableRedundancyZones = own.EnableRedundancyZones && draw.PerMille(ConfigureKey.HasZones, 900),
             EnableCustomUpgrades = own.EnableCustomUpgrades && draw.PerMille(ConfigureKey.HasCustomUpgrades, 900),
-            DisableUpgradeMigration = strike.World.IsShaped && draw.PerMille(ConfigureKey.MigratesNothing, 150),
+            DisableUpgradeMigration = strike.World.Membership.IsShaped && draw.PerMille(ConfigureKey.MigratesNothing, 150),
             CleanupDeadServers = draw.PerMille(ConfigureKey.RemovesDead, 800),
             LastContactThreshold = Duration.Milliseconds(200L << draw.Below(ConfigureKey.LastContact, 4)),
             MaxTrailingLogs = 100UL << draw.Below(ConfigureKey.TrailingLogs, 4),
@@ -120,7 +120,7 @@ internal static class OperatorFaults
         if (strike.World.IsUp(server))
         {
             // In half of the cases the server keeps running, as when a wrong clock is corrected.
-            strike.World.JumpWallClock(server, strike.Draw.Between(JumpKey.Jump, hours * -1, hours));
+            strike.World.Clocks.JumpWallClock(server, strike.Draw.Between(JumpKey.Jump, hours * -1, hours));
             if (strike.Draw.PerMille(JumpKey.HasRestart, 500))
             {
                 strike.KillAndRestart(server, Duration.Milliseconds(100));
@@ -154,7 +154,7 @@ internal static class OperatorFaults
         {
             SimServer upgraded = world.Servers[server];
             upgraded.Options = upgraded.Options with { Version = version };
-            world.IsUpgraded = true;
+            world.Versions.IsUpgraded = true;
             strike.OnEffect();
             strike.StopAndRestart(server, down);
         }

@@ -10,5 +10,5 @@ internal static class PlanKey
     public const ushort SpanMean = 6;
     public const ushort IsReckless = 7;
     public const ushort Companions = 20;
-    public const ushort Companion = 21;
+    public const ushort Rank = 21;
 }

@@ -44,8 +44,8 @@ internal static class PolicyFaults
         int[] zone = ZoneToStrike(strike);
         if (zone.Length > 0 && zone.Length < world.ServerCount)
         {
-            int split = world.Split(zone, strike.OnEffect);
-            strike.Impairs(zone, () => world.Rejoin(split), SpanOf(strike), isCut: true);
+            int split = world.Links.Split(zone, strike.OnEffect);
+            strike.Impairs(zone, () => world.Links.Rejoin(split), SpanOf(strike), isCut: true);
         }
     }
 
@@ -167,12 +167,12 @@ internal static class PolicyFaults
     private static int[] ZoneToStrike(FaultStrike strike)
     {
         SimWorld world = strike.World;
-        string zone = world.ZoneTagOf(strike.LeaderOrServer);
+        string zone = world.Membership.ZoneTagOf(strike.LeaderOrServer);
         int[] alone = strike.IsAboutPolicy && !strike.IsOverdue ? [strike.LeaderOrServer] : [];
         return zone.Length == 0
             ? Array.FindAll(alone, world.IsHere)
             : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsHere(server)
-                && string.Equals(world.ZoneTagOf(server), zone, StringComparison.Ordinal))];
+                && string.Equals(world.Membership.ZoneTagOf(server), zone, StringComparison.Ordinal))];
     }
 
     // The keys of a lost zone.

@@ -15,7 +15,7 @@ internal static class ProcessFaults
         new(FaultKind.RollingRestart, 30, RollingRestart),
         new(FaultKind.Pause, 8, Pause),
         new(FaultKind.Freeze, 20, Freeze),
-        new(FaultKind.Ambush, 12, strike => strike.Set(new Ambush(strike))),
+        new(FaultKind.Ambush, 12, strike => strike.Set(new Ambush(strike)), PerMille: 400),
         new(FaultKind.SlowServer, 15, SlowServer),
         new(FaultKind.SlowApply, 15, SlowApply),
     ];
@@ -46,7 +46,7 @@ internal static class ProcessFaults
         int server = strike.LeaderOrServer;
         if (strike.World.IsUp(server))
         {
-            strike.World.CrashAtIo(server, 1 + strike.Draw.Below(DegreeKey.Degree, 64));
+            strike.World.Disks.CrashAtIo(server, 1 + strike.Draw.Below(DegreeKey.Degree, 64));
         }
     }
 
@@ -120,7 +120,7 @@ internal static class ProcessFaults
         for (int i = 0; i < strike.World.ServerCount; i++)
         {
             Duration more = strike.Draw.At(i).Around(StrikePartKey.Down, Duration.Microseconds(200));
-            strike.World.Pause(i, span + more, strike.OnEffect);
+            strike.World.Processes.Pause(i, span + more, strike.OnEffect);
         }
     }
 

@@ -7,15 +7,15 @@ namespace RaftSim.Simulation.Faults;
 // An operator recovers from the loss of a majority, on copies of the data folders: at once, or at a moment that is hard for it.
 internal static class RecoveryFaults
 {
-    // Each drill reads the whole history of the log, so very long runs have them only at their beginning.
+    // Each recovery reads the whole history of the log, so very long runs have them only at their beginning.
     private const ulong EntriesMax = 20_000;
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Recovery, 50, Strike)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Recovery, 50, Strike, PerMille: 300)];
 
     private static void Strike(FaultStrike strike)
     {
         // The state of a user's state machine cannot be compared, nor its files be moved to another world.
-        if (strike.World.Answers is not null || strike.World.Checksums is { IsPlanted: true }
+        if (strike.World.HasUserMachine || strike.World.Checkers.Checksums is { IsPlanted: true }
             || strike.World.Committed.Value > EntriesMax)
         {
             return;
@@ -23,7 +23,7 @@ internal static class RecoveryFaults
 
         if (strike.IsOverdue || strike.Draw.PerMille(RecoveryKey.IsAtOnce, 400))
         {
-            Drill(strike, strike.LeaderOrServer);
+            Recover(strike, strike.LeaderOrServer);
         }
         else
         {
@@ -31,11 +31,11 @@ internal static class RecoveryFaults
         }
     }
 
-    private static void Drill(FaultStrike strike, int survivor)
+    private static void Recover(FaultStrike strike, int survivor)
     {
         int others = strike.Draw.Below(RecoveryKey.Others, strike.World.ServerCount);
         int[] survivors = [survivor, .. strike.Shuffled().Where(server => server != survivor).Take(others)];
-        if (new RecoveryDrill(strike.World, strike.Draw.At(survivor)).TryRun(survivors))
+        if (new RecoveryRun(strike.World, strike.Draw.At(survivor)).TryRun(survivors))
         {
             strike.Fired();
         }
@@ -59,13 +59,13 @@ internal static class RecoveryFaults
             if (seen.Now.LogStart.Index > seen.Before.LastIndex)
             {
                 _isOver = true;
-                Drill(strike, server);
+                Recover(strike, server);
             }
             else if ((seen.Changes & RaftChanges.Configuration) != RaftChanges.None
                 && strike.Draw.At(seen.Now.ConfigurationIndex.Value).PerMille(Draw.OnlyValue, 250))
             {
                 _isOver = true;
-                strike.Later(strike.World.Options.Disk.SyncMax, () => Drill(strike, server));
+                strike.Later(strike.World.Options.Disk.SyncMax, () => Recover(strike, server));
             }
         }
     }

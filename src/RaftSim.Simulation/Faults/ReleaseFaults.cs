@@ -8,7 +8,7 @@ internal static class ReleaseFaults
 {
     private static readonly Duration _patience = Duration.Seconds(15);
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.OldRelease, 2, Strike)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.OldRelease, 2, Strike, PerMille: 300)];
 
     /// <summary>Returns a command that only the upgraded state machine knows.</summary>
     public static ProposeRequest NewCommand(ulong number) =>

@@ -14,7 +14,7 @@ internal static class RestoreFaults
     private static readonly Duration _longPauseMin = Duration.Seconds(10);
     private static readonly Duration _longPauseMax = Duration.Seconds(23);
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Restore, 10, Save)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Restore, 10, Save, PerMille: 300)];
 
     // What a careless operator does. The restore must take effect whole, or not at all.
     private enum Slip
@@ -55,7 +55,7 @@ internal static class RestoreFaults
     // Shrinking cannot take these requests out of a strike, and they say nothing about a state machine of the user's.
     private static void ChangeTokens(FaultStrike strike, Part part)
     {
-        if (!strike.World.HasOwnCommands)
+        if (!strike.World.Commands.HasOwnCommands)
         {
             TokenFaults.Manage(strike, strike.Draw.At((int)part), static () => { });
         }

@@ -10,7 +10,7 @@ internal static class SaveFaults
     private static readonly Duration _longPauseMin = Duration.Seconds(15);
     private static readonly Duration _longPauseMax = Duration.Seconds(40);
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Save, 12, Strike)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Save, 12, Strike, PerMille: 300)];
 
     /// <summary>Saves the state, and passes it on as one part if that succeeds.</summary>
     /// <param name="strike">The strike.</param>

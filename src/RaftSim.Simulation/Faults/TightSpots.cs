@@ -23,7 +23,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     private readonly SimWorld _world = strike.World;
     private readonly ServerOptions _options = strike.World.At(leader).Options;
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.TightSpot, 25, Strike)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.TightSpot, 25, Strike, PerMille: 500)];
 
     private Duration Timeout => _options.ElectionTimeout;
 

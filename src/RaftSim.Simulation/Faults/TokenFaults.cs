@@ -17,7 +17,7 @@ internal static class TokenFaults
 
     private static readonly string[] _prefixes = ["", TokenGate.Prefix, Tokens, Policies, Tokens + "0", "token/"];
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Tokens, 4, Strike)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Tokens, 4, Strike, PerMille: 300)];
 
     private enum Deed
     {

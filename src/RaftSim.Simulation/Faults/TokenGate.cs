@@ -13,7 +13,7 @@ internal sealed class TokenGate(SimWorld world, int server)
     public const string Prefix = "acl/";
 
     private readonly int _incarnation = world.At(server).Incarnation;
-    private readonly TokenChecks? _judge = world.Checkers.OfType<TokenChecks>().FirstOrDefault();
+    private readonly TokenChecks? _judge = world.Checkers.Find<TokenChecks>();
 
     /// <summary>Whether the server still runs.</summary>
     public bool IsOpen => world.IsUp(server) && world.At(server).Incarnation == _incarnation;

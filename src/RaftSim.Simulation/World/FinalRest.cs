@@ -41,7 +41,7 @@ internal sealed class FinalRest(SimWorld world, SimScenario scenario)
             // Only a commit ends the wait that a refused write has begun.
             if (world.Now > acted + quiet && world.Committed > committed && IsAtRest())
             {
-                world.Sleep(end - world.Now);
+                world.Clocks.Sleep(end - world.Now);
                 return;
             }
         }

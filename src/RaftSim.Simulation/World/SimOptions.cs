@@ -90,17 +90,8 @@ public sealed record SimOptions
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
 
-    /// <summary>
-    /// Whether all checkers watch the world, and its trace hash covers the contents of messages. Without that, the servers do
-    /// exactly the same, in a fraction of the time. Default: yes.
-    /// </summary>
-    internal bool IsChecked { get; init; } = true;
-
-    /// <summary>
-    /// Whether the servers of a world that is not <see cref="IsChecked"/> may form several clusters. Their logs are then not
-    /// compared, and <see cref="CheckersOf"/> watches them.
-    /// </summary>
-    internal bool HasSeveralClusters { get; init; }
+    /// <summary>What is checked in the world.</summary>
+    internal Profile Profile { get; init; } = Profile.Checked;
 
     /// <summary>
     /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a value is out of

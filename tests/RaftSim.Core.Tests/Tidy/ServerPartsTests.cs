@@ -32,12 +32,11 @@ public sealed class ServerPartsTests
     [Fact]
     public void Only_one_file_removes_servers() => Assert.Equal(["Removals.cs"], FilesWith("(ConfigurationChangeKind.Remove,"));
 
-    // Goal: no class grows without bounds, over however many files. SimWorld holds every part of a simulated cluster.
+    // Goal: no class grows without bounds, over however many files.
     [Fact]
-    public void Classes_have_at_most_60_fields() => Assert.Equal(
-        [typeof(SimWorld)],
-        SignatureRules.HandWritten(typeof(ServerNode).Assembly).Concat(SignatureRules.HandWritten(typeof(SimWorld).Assembly))
-            .Where(static type => type.GetFields(Fields).Length > FieldsMax));
+    public void Classes_have_at_most_60_fields() => Assert.DoesNotContain(
+        SignatureRules.HandWritten(typeof(ServerNode).Assembly).Concat(SignatureRules.HandWritten(typeof(SimWorld).Assembly)),
+        static type => type.GetFields(Fields).Length > FieldsMax);
 
     // Returns the names of the files in Core/Server that have the text outside comments.
     private static IEnumerable<string> FilesWith(string text) => SourceTree.Files("src/RaftSim.Core/Server")

@@ -34,6 +34,10 @@ internal static partial class SourceRules
     public static IEnumerable<string> ReadTexts(string file, string[] lines) =>
         Where(file, lines, line => !IsComment(line) && ReadText().IsMatch(line));
 
+    /// <summary>Finds code that lets time pass in a world, or sends requests to it.</summary>
+    public static IEnumerable<string> RunsWorld(string file, string[] lines) =>
+        Where(file, lines, line => !IsComment(line) && WorldRun().IsMatch(line));
+
     /// <summary>Finds random decisions of the simulator whose key is a number instead of a name.</summary>
     public static IEnumerable<string> UnnamedKeys(string file, string[] lines) =>
         Where(file, lines, line => !IsComment(line) && UnnamedKey().IsMatch(line));
@@ -42,8 +46,8 @@ internal static partial class SourceRules
     public static IEnumerable<string> MachinePaths(string file, string[] lines) => Where(file, lines, Home().IsMatch);
 
     /// <summary>
-    /// Finds a namespace that is not that of the folder. A folder may also group files of the namespace around it, unless
-    /// that is the root.
+    /// Finds a namespace that is not that of the folder. It may leave out folders that only group files, but must not be
+    /// the root then.
     /// </summary>
     public static IEnumerable<string> OtherNamespace(string file, string[] lines)
     {
@@ -52,7 +56,8 @@ internal static partial class SourceRules
         bool isCore = folder.StartsWith("RaftSim.Core", StringComparison.Ordinal);
         string expected = isCore ? "RaftSim" + folder["RaftSim.Core".Length..] : folder;
         string found = declared?["namespace ".Length..].TrimEnd(';') ?? expected;
-        bool isAround = found != "RaftSim" && expected.StartsWith($"{found}.", StringComparison.Ordinal);
+        string[] parts = found.Split('.');
+        bool isAround = parts.Length > 1 && expected.Split('.').Intersect(parts).SequenceEqual(parts);
         return found == expected || isAround ? [] : [$"{file}: {found} is not {expected}"];
     }
 
@@ -116,8 +121,12 @@ internal static partial class SourceRules
     [GeneratedRegex(@"Random\.Shared|new Random\(|\[Property(?!.*\bReplay = )|\.(Quick|Verbose)Check")]
     private static partial Regex Seedless();
 
-    [GeneratedRegex(@"\b(raised|serverEvent|error|happened)\.Text\s*(\.|is\b|==|!=)|\w\(\s*(raised|serverEvent|error)\.Text\b")]
+    [GeneratedRegex(@"\b(raised|serverEvent|error|happened)\.Text\s*(\.|is\b|==|!=)|\w\(\s*(raised|serverEvent|error)\.Text\b"
+        + @"|[{,] Text(\.\w+)?: ")]
     private static partial Regex ReadText();
+
+    [GeneratedRegex(@"[wW]orld\.(RunFor|RunUntil|Request|Propose|Call)\(")]
+    private static partial Regex WorldRun();
 
     [GeneratedRegex(@"\b(double|float|Half|Double|Single|MathF)\b|\bMath\.(Sqrt|Pow|Log\w*|Exp|Round|Floor|Ceiling)\b")]
     private static partial Regex Floating();

@@ -43,7 +43,15 @@ public sealed class TidySourceTests
     [Fact]
     public void The_simulator_reads_codes_and_no_texts() => Hold(
         SourceRules.ReadTexts,
-        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/States", "src/RaftSim.Simulation/Faults");
+        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Runs/States", "src/RaftSim.Simulation/Faults");
+
+    // Goal: a checker only watches. What acts on a world is a fault, the workload or a step of SeedRun.
+    [Fact]
+    public void Checkers_do_not_run_the_world()
+    {
+        Assert.Single(SourceRules.RunsWorld("sample", ["_world.RunFor(span);"]));
+        Hold(SourceRules.RunsWorld, "src/RaftSim.Simulation/Checkers");
+    }
 
     // Goal: every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]

@@ -1,5 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;

@@ -20,6 +20,17 @@ public sealed class DueChangeTests
         Assert.Equal("zone a has 2 voters", Due(servers, Zones, [0, 1, 2]));
     }
 
+    // Goal: a server that the leader has not heard yet may be of a lost zone, so a second voter of another zone may stay.
+    [Fact]
+    public void An_unknown_server_excuses_an_extra_vote()
+    {
+        TrueServer[] servers = [Of(0, "a"), Of(1, "b"), Of(2, "a")];
+        Elector[] voters = [.. servers.Select(one => Elector.Of(new($"s{one.Number}"), one, Zones) with { Votes = true })];
+        Elector unknown = Elector.Of(new("s3"), Of(3, version: ""), Zones) with { Votes = false };
+        Assert.NotNull(DueChange.In(new Electorate(voters, voters[0].Id, Zones, Headcount.Unknown)));
+        Assert.Null(DueChange.In(new Electorate([.. voters, unknown], voters[0].Id, Zones, Headcount.Unknown)));
+    }
+
     // Goal: a server without a zone must vote, and while zones are disabled, every server must.
     [Fact]
     public void A_server_without_a_zone_votes()

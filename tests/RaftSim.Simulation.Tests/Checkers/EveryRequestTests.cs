@@ -16,7 +16,7 @@ public sealed class EveryRequestTests
             .Where(type => type.IsSubclassOf(typeof(ServerRequest)) && !type.IsAbstract).Select(type => type.Name);
         Assert.Equal(types.Order(), RequestKinds.All.Select(kind => kind.Request.Name).Distinct().Order());
 
-        HashSet<string> checkers = [.. SimWorld.Swarm(1).Checkers.Select(checker => checker.Name)];
+        HashSet<string> checkers = [.. SimWorld.Swarm(1).Checkers.All.Select(checker => checker.Name)];
         Assert.All(RequestKinds.All, kind => Assert.NotEmpty(kind.Judges));
         Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.Judges.ToHashSet()));
     }
@@ -33,7 +33,7 @@ public sealed class EveryRequestTests
             SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
             foreach (RequestKind kind in RequestKinds.All.Where(kind => kind.Judges.All(result.Judged.GetValueOrDefault)))
             {
-                missing[kind.Name] &= ~world.Replies!.UseOf(kind);
+                missing[kind.Name] &= ~world.Checkers.Replies!.UseOf(kind);
             }
         }
 

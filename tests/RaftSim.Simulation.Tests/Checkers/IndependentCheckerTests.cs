@@ -16,12 +16,10 @@ public sealed class IndependentCheckerTests
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
         "ConfiguredServer.get_JoinedAs",
-        "ISnapshotSink.Commit", "ISnapshotSink.Write", "ISnapshotSource.Read",
-        "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
+        "ISnapshotSink.Commit", "ISnapshotSink.Write",
+        "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
-        "IStateMachine.get_WakeAt",
-        "LogFormat.ReadSegmentHeader",
-        "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_EntriesInMemory", "RaftNode.get_Status",
+        "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
         "RecordTable.get_All",
         "ServerInput.get_Envelope",
@@ -29,8 +27,8 @@ public sealed class IndependentCheckerTests
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsRestoring", "ServerNode.get_IsStarted",
         "ServerNode.get_Raft", "ServerNode.get_State",
-        "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout", "ServerOptions.get_HeartbeatInterval",
-        "ServerOptions.get_ReadLease", "ServerOptions.get_TrailingBytes", "ServerOptions.get_TrailingEntries",
+        "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout",
+        "ServerOptions.get_ReadLease",
         "ServerOptions.get_UncommittedEntriesMax",
         "SessionMap.Decode", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
@@ -45,7 +43,8 @@ public sealed class IndependentCheckerTests
     {
         IEnumerable<Type> checkers =
             typeof(SimWorld).Assembly.GetTypes().Where(type => type.Namespace == "RaftSim.Simulation.Checkers");
-        Assert.Equal(_lookUps, CallRules.LogicUsed(checkers, _judged));
+        string[] used = [.. CallRules.LogicUsed(checkers, _judged)];
+        Assert.True(_lookUps.SequenceEqual(used), string.Join(", ", used.Except(_lookUps).Concat(_lookUps.Except(used))));
     }
 
     // Goal: the rule finds calls, computed properties and methods that are passed on as delegates, even inside lambdas.

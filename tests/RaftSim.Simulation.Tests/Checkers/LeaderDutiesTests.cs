@@ -49,33 +49,6 @@ public sealed class LeaderDutiesTests
         checker.Replied(reply);
     }
 
-    // Goal: a calm cluster passes, and one in which entries are always late fails.
-    [Fact]
-    public void Answers_that_are_always_late_are_detected()
-    {
-        SimWorld world = Led();
-        Promptness checker = new(world);
-        checker.Finish();
-        Assert.True(checker.HasJudged);
-
-        world.Network.Rule = (_, _, envelope) =>
-            envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: Raft.RaftMessageKind.Append }
-                ? Verdict.Delay(Duration.Milliseconds(90))
-                : Verdict.Keep;
-        Assert.Equal("promptness", Assert.Throws<SimulationFailedException>(checker.Finish).Result!.Violation!.Checker);
-    }
-
-    // Goal: a leader that never reads by its lease is detected. The checker sees leases, which the running server does not have.
-    [Fact]
-    public void A_lease_that_is_never_used_is_detected()
-    {
-        SimWorld world = Led();
-        SimServer leader = world.At(world.Leader!.Value);
-        leader.Options = leader.Options with { ReadLease = true };
-        Violation found = Assert.Throws<SimulationFailedException>(new Promptness(world).Finish).Result!.Violation!;
-        Assert.Contains("asked the others", found.Explanation, StringComparison.Ordinal);
-    }
-
     private static SimWorld Led()
     {
         SimWorld world = new(seed: 3, servers: 3);

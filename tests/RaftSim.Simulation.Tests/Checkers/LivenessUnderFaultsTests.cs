@@ -87,6 +87,20 @@ public sealed class LivenessUnderFaultsTests
         Assert.Equal("leaders-stay", Assert.Throws<ViolationException>(() => _checker.Observe(seen)).Checker);
     }
 
+    // Goal: no false alarm if a new leader is deposed by a server that was promised votes before.
+    [Fact]
+    public void A_leader_that_is_not_known_yet_may_be_deposed()
+    {
+        Watch(Duration.Seconds(10));
+        int leader = _world.Leader!.Value;
+        RaftStatus led = _world.Status(leader);
+        Change(led with { Role = RaftRole.Candidate }, led);
+        Assert.Null(Record.Exception(() => Change(led, led with { Role = RaftRole.Follower, Term = led.Term.Next })));
+
+        void Change(RaftStatus before, RaftStatus now) => _checker.Observe(
+            new(leader, 1, _world.DiskOf(leader), before, now, RaftChanges.Role | RaftChanges.Term, new(), led.LastIndex.Next));
+    }
+
     // Goal: no false alarm if no server can exchange messages with a majority of healthy servers, for various reasons.
     [Theory]
     [InlineData("cut")]

@@ -58,6 +58,16 @@ public sealed class OperatorAnswersTests
         Answer(Asked(new TransferLeadershipRequest("id0", null)), Moved(0));
     }
 
+    // Goal: no false alarm if a leader learns only after the request of a successor, which has stopped meanwhile.
+    [Fact]
+    public void A_successor_may_be_gone_when_it_is_named()
+    {
+        Observe(_server.Say(term: 1, role: RaftRole.Leader));
+        Observe(new Forge(1).Say(term: 2, role: RaftRole.Leader));
+        _checker.Stopped(1);
+        Assert.Null(Record.Exception(() => Answer(Asked(new TransferLeadershipRequest("id1", null)), Moved(1))));
+    }
+
     // Goal: no false alarm if a server that was removed before is asked to leave, and a late announcement adds it again
     // before it answers. A server that is still there cannot have left.
     [Theory]

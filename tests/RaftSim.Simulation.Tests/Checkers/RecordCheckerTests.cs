@@ -17,8 +17,8 @@ public sealed class RecordCheckerTests
 
     public RecordCheckerTests()
     {
-        _records = _world.Checkers.OfType<RecordHistory>().Single();
-        _tokens = _world.Checkers.OfType<TokenChecks>().Single();
+        _records = _world.Checkers.Find<RecordHistory>()!;
+        _tokens = _world.Checkers.Find<TokenChecks>()!;
         _leader = _world.AwaitLeader();
         _world.Ask<WriteRecordsReply>(_leader, new WriteRecordsRequest([Put("acl/a"), Put("acl/b")]));
         _before = _world.Ask<RecordsReply>(_leader, new GetRecordsRequest("acl/"));

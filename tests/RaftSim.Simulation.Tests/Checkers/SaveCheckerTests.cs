@@ -25,8 +25,8 @@ public sealed class SaveCheckerTests
 
     public SaveCheckerTests()
     {
-        _saves = _world.Checkers.OfType<SavedStates>().Single();
-        _restores = _world.Checkers.OfType<RestoreAnswers>().Single();
+        _saves = _world.Checkers.Find<SavedStates>()!;
+        _restores = _world.Checkers.Find<RestoreAnswers>()!;
         _leader = _world.AwaitLeader();
         _world.Commit(_leader, "before");
         _first = _world.Ask<SavedPartReply>(_leader, new SaveSnapshotRequest(Stale: true));

@@ -2,6 +2,7 @@ using RaftSim.Autopilot;
 using RaftSim.Conformance;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
@@ -53,7 +54,7 @@ public sealed class ChecksumTests
         world.UpgradeStateMachine(0);
         world.UpgradeStateMachine(1);
         world.RunFor(Duration.Seconds(8));
-        world.Checksums!.Plant(2);
+        world.Checkers.Checksums!.Plant(2);
         Write(world, 1);
         world.Propose(0, VersionedMachine.Twice);
         Write(world, 12);
@@ -176,7 +177,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: false);
         Drift(world, 1);
-        Assert.Throws<SimulationFailedException>(world.Checksums!.Examine);
+        Assert.Throws<SimulationFailedException>(new FinalChecksums(world).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
     }
 
@@ -188,7 +189,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: true);
         ((DriftingMachine)world.StateMachine(1)).Drift();
-        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : world.Checksums!.Examine);
+        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksums(world).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
         Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
     }
@@ -209,7 +210,7 @@ public sealed class ChecksumTests
 
     private static void Drift(SimWorld world, int server, long by = 1_000_000)
     {
-        world.Checksums!.Plant(server);
+        world.Checkers.Checksums!.Plant(server);
         ((DriftingMachine)world.StateMachine(server)).Drift(by);
     }
 

@@ -27,7 +27,7 @@ public sealed class FatalCommandTests
                 FatalCommand = _fatal,
             });
             world.Run(Duration.Seconds(20)).RequireSuccess();
-            hasSkipped |= world.Skips.HasJudged;
+            hasSkipped |= world.Checkers.Skips.HasJudged;
         }
 
         Assert.True(hasSkipped);

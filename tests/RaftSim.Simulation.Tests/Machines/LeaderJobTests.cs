@@ -32,7 +32,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running(hasLeases);
         world.Isolate(leader);
-        Assert.True(world.RunUntil(() => world.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(820)));
+        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(820)));
         Assert.True(NextNumber(world, other => other != leader) > number);
     }
 
@@ -43,7 +43,7 @@ public sealed class LeaderJobTests
         (SimWorld world, int leader, ulong number) = Running();
         Term term = world.Status(leader).Term;
         world.Pause(leader, Duration.Milliseconds(850));
-        Assert.True(world.RunUntil(() => world.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(851)));
+        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(851)));
         Assert.True(NextNumber(world, server => server == leader) > number);
         Assert.Equal(term, world.Status(leader).Term);
     }
@@ -54,7 +54,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running();
         world.Isolate((leader + 1) % 3);
-        Assert.False(world.RunUntil(() => world.Jobs!.FencingNumberOf(leader) != number, Duration.Seconds(5)));
+        Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) != number, Duration.Seconds(5)));
     }
 
     // Goal: the command of a paused job is applied after those of its successor, so a state machine has to check the number.
@@ -77,7 +77,7 @@ public sealed class LeaderJobTests
     {
         SimWorld world = new(1, 3, new() { LeaderJob = _ => [], ApplyMean = Duration.Seconds(86_400) });
         world.Propose(0, new byte[1]);
-        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(world.Jobs!.RequireRun);
+        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(world.Checkers.Jobs!.RequireRun);
         Assert.Contains("no leader runs its job", failure.Message, StringComparison.Ordinal);
     }
 
@@ -163,6 +163,6 @@ public sealed class LeaderJobTests
         Assert.True(world.RunUntil(() => Number() is not null, _soon));
         return Number()!.Value;
 
-        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Jobs!.FencingNumberOf);
+        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Checkers.Jobs!.FencingNumberOf);
     }
 }

@@ -15,8 +15,8 @@ public sealed class OwnMachineTests
     // names its cause.
     [Theory]
     [InlineData(Mistake.SnapshotLacksKey, "same-answers", "answers the query \"k7\" with \"\"")]
-    [InlineData(Mistake.SnapshotIsLate, "same-answers", "applied after it was captured")]
-    [InlineData(Mistake.Clock, "same-answers", "such as a clock")]
+    [InlineData(Mistake.SnapshotIsLate, "same-answers", "applied before it is read")]
+    [InlineData(Mistake.Clock, "same-answers", "depends on a clock")]
     [InlineData(Mistake.OldAnswers, "same-answers", "earlier queries")]
     [InlineData(Mistake.OldState, "same-answers", "restored from a snapshot")]
     [InlineData(Mistake.CountsQueries, "same-answers", "earlier queries")]

@@ -84,7 +84,7 @@ public sealed class StateOnDiskTests
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions
         {
-            StateMachine = () => new DiskTallyMachine(Duration.Zero), IsChecked = false,
+            StateMachine = () => new DiskTallyMachine(Duration.Zero), Profile = Profile.Story,
         });
         int leader = world.AwaitLeader(), follower = world.Next(leader);
         world.RunFor(Duration.Seconds(3));
@@ -205,7 +205,7 @@ public sealed class StateOnDiskTests
     public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => Assert.All(
         Enumerable.Range(firstSeed, Repeats.Of(1, 200)),
         seed => SimWorld.Swarm((ulong)seed, options => DiskServices.Of(feature, options))
-            .RunAndClose(Duration.Seconds(20)).RequireSuccess());
+            .Course.RunAndClose(Duration.Seconds(20)).RequireSuccess());
 
     private static Duration Millis(int count) => Duration.Milliseconds(count);
 }

@@ -93,7 +93,7 @@ public sealed class StatesReachedTests
     {
         for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
         {
-            string file = Path.Combine(folder.FullName, "src", "RaftSim.Simulation", "States", "SimState.cs");
+            string file = Path.Combine(folder.FullName, "src", "RaftSim.Simulation", "Runs", "States", "SimState.cs");
             if (File.Exists(file))
             {
                 return file;

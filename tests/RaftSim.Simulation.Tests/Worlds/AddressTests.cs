@@ -88,7 +88,7 @@ public sealed class AddressTests
         int[] all = [0, 1, 2, 3, 4];
         ServerId absent = world.Status(4).Self;
         Array.ForEach(all, world.Kill);
-        world.Move(all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.NewAddress()]);
+        world.Addresses.Move(all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.Addresses.NewAddress()]);
         Array.ForEach(all[..4], world.Restart);
         int leader = world.AwaitLeader();
         SortedSet<ServerId> failed = [];
@@ -195,7 +195,7 @@ public sealed class AddressTests
         };
 
         world.Kill(mover);
-        world.Move([mover], [first]);
+        world.Addresses.Move([mover], [first]);
         world.Restart(mover);
         world.Await(() => IsAtAddress(world, leader, mover), "the server at its first address");
         Assert.False(isReported);
@@ -223,7 +223,7 @@ public sealed class AddressTests
         Assert.Empty(receivers);
 
         world.Kill(2);
-        world.Move([2], [old]);
+        world.Addresses.Move([2], [old]);
         world.Restart(2);
         world.RunFor(Duration.Seconds(2));
         Assert.NotEmpty(receivers);

@@ -2,6 +2,7 @@ using System.Buffers;
 using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

@@ -39,7 +39,7 @@ public sealed class CopyTests
         Assert.Equal(isInPlace ? 3 : 4, options.Peers.Count);
         Assert.Contains(options.Address, options.Peers.Select(peer => peer.Address));
         Assert.Equal(!isInPlace, options.Peers.Contains(before[1]));
-        Assert.All(world.Servers.ToArray(), server => Assert.Equal(before, server.Options.Peers));
+        Assert.All(world.Servers, server => Assert.Equal(before, server.Options.Peers));
     }
 
     // Goal: a server that has never received a log does not vote for a copy, although it has no configuration to compare it with.
@@ -47,8 +47,8 @@ public sealed class CopyTests
     public void A_server_without_a_log_votes_for_no_copy()
     {
         SimWorld world = new(seed: 64);
-        world.Await(() => world.Servers.ToArray().Any(server => server.Status.LastIndex > LogIndex.Zero), "a first entry");
-        int original = Array.FindIndex(world.Servers.ToArray(), server => server.Status.LastIndex > LogIndex.Zero);
+        world.Await(() => world.Servers.Any(server => server.Status.LastIndex > LogIndex.Zero), "a first entry");
+        int original = Array.FindIndex(world.Servers, server => server.Status.LastIndex > LogIndex.Zero);
         int empty = world.Next(original);
         world.Kill(world.Next(empty));
         Assert.Equal(LogIndex.Zero, world.Status(empty).LastIndex);

@@ -23,7 +23,7 @@ public sealed class HealTests
             SortedDictionary<string, int> open = new(StringComparer.Ordinal);
             SimulationResult result = new SimWorld(seed, servers: 2) { Trace = trace }
                 .WithFaults(FaultPlan.Of(kind))
-                .WithScenario(new SimScenario { Seed = seed, Steps = [.. Enumerable.Range(1, 590).Select(StepAt)] })
+                .Course.WithScenario(new SimScenario { Seed = seed, Steps = [.. Enumerable.Range(1, 590).Select(StepAt)] })
                 .Run(Duration.Seconds(60));
             Assert.Null(result.Violation);
 

@@ -99,6 +99,29 @@ public sealed class MemberViewTests
         RequireAfterCalm(world);
     }
 
+    // Goal: a server that only an earlier leader has heard does not stay alive forever in the lists of the followers.
+    [Fact]
+    public void A_server_that_the_new_leader_does_not_know_is_not_alive()
+    {
+        SimWorld world = new(seed: 1, servers: 4);
+        int leader = world.AwaitLeader();
+        (int successor, int gone) = (world.Next(leader), world.Next(world.Next(leader)));
+        world.RunFor(Duration.Seconds(5));
+        ServerId id = world.Status(gone).Self;
+        world.Kill(gone);
+        world.Ask<DoneReply>(leader, new RemoveServerRequest(id.Value, null));
+        world.Network.Rule = (from, _, sent) => from == leader && sent.Message.Body is StatsRequest ? Verdict.Drop : Verdict.Keep;
+        world.RunFor(Duration.Milliseconds(200));
+        world.Kill(successor);
+        world.Restart(successor);
+        world.RunFor(Duration.Milliseconds(500));
+        world.Ask<TransferLeadershipReply>(leader, new TransferLeadershipRequest(world.Status(successor).Self.Value, null));
+        world.RunFor(Duration.Seconds(10));
+        Assert.Equal(
+            NodeStatus.Left,
+            world.Ask<AgentReply>(world.Next(gone), new GetAgentRequest()).Members.Single(member => member.Id == id).Status);
+    }
+
     // Goal: a server that is cut off does not keep the leader's word forever.
     [Fact]
     public void A_server_that_is_cut_off_reports_the_others_as_failed()

@@ -1,5 +1,6 @@
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -26,7 +27,7 @@ public sealed class OldReleaseTests
 
         world.UpgradeStateMachine(2);
         world.AwaitLeader();
-        world.Checkers.OfType<OldReleases>().Single().RequireFeatures();
+        new NewFeatures(world).Require();
 
         string Refusal(ServerRequest request) => Assert.IsType<ErrorReply>(Answer(world, request)).Text;
     }
@@ -39,7 +40,7 @@ public sealed class OldReleaseTests
             .Select(static seed => SimWorld.Swarm((ulong)seed, servers: 3, FaultPlan.Of(FaultKind.OldRelease, FaultKind.Tokens)))
             .First(static one => one.Options.OldRelease is { Level: 0, Straggler: not null });
         bool isUpgradedInTime = false;
-        world.Falsify = (_, reply) =>
+        world.Calls.Falsify = (_, reply) =>
         {
             isUpgradedInTime |= world.Now < Duration.Seconds(20) && world.At(2).Code.IsNewInstalled;
             return reply;
@@ -70,7 +71,7 @@ public sealed class OldReleaseTests
     public void A_feature_that_stays_refused_is_reported()
     {
         SimWorld world = Mixed(level: 1);
-        Expect(world, "fails", world.Checkers.OfType<OldReleases>().Single().RequireFeatures);
+        Expect(world, "fails", new NewFeatures(world).Require);
     }
 
     // Goal: if servers overlook that others are old, the first entry or request that those do not know is reported.
@@ -87,19 +88,6 @@ public sealed class OldReleaseTests
             world.Request(follower, reads ? new QueryRequest(default) : new ProposeRequest("starts the time"u8.ToArray()));
             world.RunFor(Duration.Seconds(1));
         });
-    }
-
-    // Goal: a refusal is reported if it names an upgraded server, or if the old release knows the request.
-    [Theory]
-    [InlineData("s1", Limits.RestoreBytesMax + 1, "names no server of the old release")]
-    [InlineData("s2", Limits.RestoreBytesMax, "the old release knows that request")]
-    public void A_wrong_refusal_is_reported(string named, long bytes, string expected)
-    {
-        OldReleases checker = Mixed(level: 1).Checkers.OfType<OldReleases>().Single();
-        ErrorReply refusal = new(ServerErrorKind.Refused, $"{named} cannot do this: upgrade it first");
-        ViolationException violation =
-            Assert.Throws<ViolationException>(() => checker.Replied(new(0, ReleaseFaults.BeginRestore(bytes), refusal)));
-        Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
     }
 
     private static SimWorld Mixed(int level)

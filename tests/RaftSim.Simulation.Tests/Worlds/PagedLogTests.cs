@@ -168,7 +168,7 @@ public sealed class PagedLogTests
         world.RunFor(Duration.Seconds(1));
         world.Propose(leader, _fatal);
         world.Propose(leader, new byte[MemoryBytes]);
-        Assert.True(world.RunUntil(() => world.Skips.HasJudged, _patience));
+        Assert.True(world.RunUntil(() => world.Checkers.Skips.HasJudged, _patience));
 
         world.RunFor(Duration.Seconds(10));
         RestartAll(world);
@@ -210,6 +210,7 @@ public sealed class PagedLogTests
             SimWorld.Swarm((ulong)seed, options => options with
             {
                 Configure = (server, drawn) => options.Configure(server, drawn) with { LogMemoryBytes = MemoryBytes },
+                CheckersOf = BoundOf,
             }).Run(Duration.Seconds(20)).RequireSuccess();
         }
     }
@@ -218,9 +219,7 @@ public sealed class PagedLogTests
     [Fact]
     public void A_server_beyond_its_bound_is_found()
     {
-        SimWorld? world = null;
-        LogMemory checker = new(_ => MemoryBytes, server => world!.Node(server).Raft!);
-        world = new(seed: 43, servers: 3, new SimOptions { Checkers = [checker] });
+        SimWorld world = new(seed: 43, servers: 3, new SimOptions { CheckersOf = BoundOf });
 
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => Write(world, world.AwaitLeader()));
 
@@ -231,7 +230,10 @@ public sealed class PagedLogTests
         new(seed: 43, servers: 3, options with
         {
             Configure = (_, usual) => (configure?.Invoke(usual) ?? usual) with { LogMemoryBytes = MemoryBytes },
+            CheckersOf = BoundOf,
         });
+
+    private static IChecker[] BoundOf(SimWorld world) => [new LogMemory(_ => MemoryBytes, server => world.Node(server).Raft!)];
 
     private static ulong CountOf(SimWorld world, int server) => ((TallyMachine)world.StateMachine(server)).Count;
 

@@ -3,7 +3,7 @@ using System.Text;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

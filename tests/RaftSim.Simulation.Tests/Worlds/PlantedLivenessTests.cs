@@ -1,6 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

@@ -19,7 +19,7 @@ public sealed class PolicyWorldTests
         Assert.All(shapes, shape => Assert.InRange(shape.Servers, 1, 15));
         Assert.All(
             Enumerable.Range(0, 400).Where(seed => shapes[seed].IsPlain),
-            seed => Assert.Equal(SimWorld.UsualSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
+            seed => Assert.Equal(SwarmWorlds.UsualSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
     }
 
     // Goal: the number of zones can be set, also to none, and a world with a given size keeps that size.

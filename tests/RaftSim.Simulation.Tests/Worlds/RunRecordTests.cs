@@ -59,7 +59,7 @@ public sealed class RunRecordTests
         world.Admit();
         world.Await(() => world.IsUp(3) && world.Node(3).IsStarted, "the newcomer has started");
         Assert.Equal(["not started", "starting", "follower"], States(Read(world).GetProperty("lanes"), 3)[..3]);
-        world.Retire(3);
+        world.Membership.Retire(3);
         Assert.Equal("removed permanently", States(Read(world).GetProperty("lanes"), 3)[^1]);
     }
 

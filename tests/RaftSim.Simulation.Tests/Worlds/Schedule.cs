@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;

@@ -149,7 +149,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     public void Without_faults_everything_is_answered_under_one_leader()
     {
         int? elections = null;
-        SimWorld world = SimWorld.MakeSwarm(3_000, 5, zones: 0, FaultPlan.None, SwarmTraits.None, options => options with
+        SimWorld world = SwarmWorlds.MakeSwarm(3_000, 5, zones: 0, FaultPlan.None, SwarmTraits.None, options => options with
         {
             CheckersOf = made => [new Closer(() => elections ??= made.Result.Elections)],
         });

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 
 namespace RaftSim.Server;
 
@@ -11,7 +12,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Makes a state machine that <see cref="IStateMachine.IsAddedLater"/> behave like <see cref="NoStateMachine"/> until the cluster
-/// has used it.
+/// has used it. No other class asks that property.
 /// </summary>
 internal sealed class AddedMachine
 {
@@ -22,7 +23,7 @@ internal sealed class AddedMachine
 
     /// <summary>Throws <see cref="ArgumentException"/> if the state machine cannot be added.</summary>
     /// <param name="machine">A new state machine.</param>
-    public AddedMachine(IStateMachine machine)
+    private AddedMachine(IStateMachine machine)
     {
         _machine = machine;
         string? problem = machine switch
@@ -41,6 +42,26 @@ internal sealed class AddedMachine
 
     /// <summary>Whether the state machine has got a command or a state.</summary>
     public bool IsUsed { get; set; }
+
+    /// <summary>Returns the wrapper that a state machine needs; <see langword="null"/> if it was always there.</summary>
+    public static AddedMachine? Of(IStateMachine machine) => VersionMin(machine) > 0 ? new(machine) : null;
+
+    /// <summary>Returns the state machine that the cluster uses from its first entry on, if there is one.</summary>
+    public static IStateMachine? UsedFromStart(IStateMachine? machine) =>
+        machine is NoStateMachine || VersionMin(machine) > 0 ? null : machine;
+
+    /// <summary>Returns the version that every command of a state machine requires.</summary>
+    public static int VersionMin(IStateMachine? machine) => machine is { IsAddedLater: true } ? 1 : 0;
+
+    /// <summary>Returns whether an entry is a command from before the state machine, and so of another program.</summary>
+    public static bool IsForeign(IStateMachine? machine, in AppliedEntry entry) =>
+        !entry.RequiresVersion && VersionMin(machine) > 0 && SessionMachine.IsForMachine(entry, default);
+
+    /// <summary>Returns whether a request needs a state machine that a leader of an older version lacks.</summary>
+    public static bool IsNeededBy(IStateMachine? machine, ServerRequest request) => VersionMin(machine) > 0
+        && (request is ProposeRequest or QueryRequest
+            || (request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin
+                && begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(machine!.SnapshotName))));
 
     /// <summary>Returns the refusal of a request for the state machine, while a server may lack it.</summary>
     /// <param name="machine">The state machine.</param>

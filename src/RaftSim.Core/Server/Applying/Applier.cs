@@ -252,9 +252,9 @@ internal sealed class Applier
         }
 
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
-        if (effect == CommandEffect.ForStateMachine)
+        if (effect == CommandEffect.ForStateMachine && AddedMachine.IsForeign(_self.Machine, forStateMachine))
         {
-            CheckOwner(forStateMachine);
+            ReportForeign(forStateMachine);
         }
 
         if (Outdated is not null)
@@ -294,15 +294,9 @@ internal sealed class Applier
     }
 
     // The folder may be that of another program.
-    private void CheckOwner(in AppliedEntry entry)
+    private void ReportForeign(in AppliedEntry entry)
     {
-        if (entry.RequiresVersion || _self.Machine is not { IsAddedLater: true } added
-            || !SessionMachine.IsForMachine(entry, default))
-        {
-            return;
-        }
-
-        string problem = $"the log has commands that are not for {added.SnapshotName}";
+        string problem = $"the log has commands that are not for {_self.Machine!.SnapshotName}";
         if (_self.Options.RefusesForeignCommands)
         {
             _foreign = $"{problem}, at index {entry.Index}: start the program that has written them, or use another data folder";

@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The built-in replicated state: the autopilot configuration, records and the cluster time. Every server applies the same
+/// The built-in replicated state: the autopilot configuration, records and both clocks. Every server applies the same
 /// commands in the same order, inside its loop. Source: Nomad's autopilot configuration record and its check-and-set rule.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -22,10 +22,13 @@ public sealed class ClusterState
     public LogIndex ModifyIndex { get; private set; }
 
     /// <summary>
-    /// How long the cluster has been led, by its leaders' clocks. It advances with the commands of client sessions and
-    /// never decreases.
+    /// The time by which sessions expire: how long the cluster has been led, by its leaders' clocks. It advances with the
+    /// commands of client sessions and never decreases.
     /// </summary>
-    public Duration ClusterTime { get; private set; }
+    internal Duration SessionTime { get; private set; }
+
+    /// <summary>The session time, under its earlier name. It is not the cluster time that state machines see.</summary>
+    public Duration ClusterTime => SessionTime;
 
     /// <summary>
     /// The time that the state machine sees as <see cref="AppliedEntry.ClusterTime"/>. It is kept apart from the time of the
@@ -46,13 +49,13 @@ public sealed class ClusterState
     public LogIndex RecordsIndex => Records.Index;
 
     /// <summary>
-    /// Advances the cluster time to that of a session's command, if that is later. Returns how the command uses the
-    /// session, with the resulting cluster time.
+    /// Advances the session time to that of a session's command, if that is later. Returns how the command uses the
+    /// session, with the resulting session time.
     /// </summary>
     public SessionUse Apply(SessionCommand command)
     {
-        ClusterTime = command.Use.ClusterTime > ClusterTime ? command.Use.ClusterTime : ClusterTime;
-        return command.Use with { ClusterTime = ClusterTime };
+        SessionTime = command.Use.SessionTime > SessionTime ? command.Use.SessionTime : SessionTime;
+        return command.Use with { SessionTime = SessionTime };
     }
 
     /// <summary>Writes the first settings, unless settings exist already. Returns whether they were written.</summary>
@@ -105,7 +108,7 @@ public sealed class ClusterState
         Autopilot = manifest.Autopilot;
         CreateIndex = manifest.CreateIndex;
         ModifyIndex = manifest.ModifyIndex;
-        ClusterTime = manifest.ClusterTime;
+        SessionTime = manifest.SessionTime;
         Clock = manifest.Clock;
         IndexShift = manifest.IndexShift;
         UsedVersion = manifest.UsedVersion;
@@ -117,7 +120,7 @@ public sealed class ClusterState
     /// indexes, which are from another log or from the past, could pass a check-and-set by accident. The present settings stay
     /// if there are no others, and so do the present records if the others are from before
     /// <see cref="ClusterRecord.FirstToken"/>: without it, the next caller could make itself the manager of the cluster. The
-    /// cluster time continues.
+    /// session time continues.
     /// </summary>
     internal void Adopt(SnapshotManifest saved, LogIndex index)
     {

@@ -41,7 +41,7 @@ public enum CommandEffect : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedState
 {
-    /// <summary>The autopilot settings and the cluster time.</summary>
+    /// <summary>The autopilot settings and both clocks.</summary>
     public ClusterState Cluster { get; } = new();
 
     /// <summary>
@@ -177,7 +177,7 @@ public sealed class ReplicatedState
             Cluster.Autopilot,
             Cluster.CreateIndex,
             Cluster.ModifyIndex,
-            Cluster.ClusterTime)
+            Cluster.SessionTime)
         {
             Records = [.. Cluster.Records.All],
             RecordsIndex = Cluster.Records.Index,

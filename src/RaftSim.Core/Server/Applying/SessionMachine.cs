@@ -14,7 +14,7 @@ public sealed class SessionMachine(IStateMachine machine)
     private readonly SessionTable _sessions = new();
     private readonly ArrayBufferWriter<byte> _result = new();
     private readonly EventCollector _events = new();
-    private readonly AddedMachine? _added = machine is { IsAddedLater: true } ? new(machine) : null;
+    private readonly AddedMachine? _added = AddedMachine.Of(machine);
 
     // An operator's restore through the log, and why this state machine cannot accept it.
     private SessionSink? _restoring;

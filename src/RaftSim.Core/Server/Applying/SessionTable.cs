@@ -11,7 +11,7 @@ internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byt
 /// <summary>A session as it was after some entry. It never changes, so a snapshot may keep it.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
 /// <param name="Lifetime">How long it may be unused.</param>
-/// <param name="UsedAt">The cluster time of its last use.</param>
+/// <param name="UsedAt">The session time of its last use.</param>
 /// <param name="OldestOpen">Commands with lower numbers were answered and are no longer applied.</param>
 /// <param name="Answers">The answers to the other commands, as far as these have been applied.</param>
 /// <param name="AnswerBytes">The total length of these answers.</param>
@@ -26,7 +26,7 @@ internal sealed record Session(
     /// <summary>The numbers from <see cref="OldestOpen"/> on that were applied, and whose answers are forgotten.</summary>
     public ImmutableSortedSet<ulong> Forgotten { get; init; } = [];
 
-    /// <summary>The last cluster time at which the session is still open.</summary>
+    /// <summary>The last session time at which the session is still open.</summary>
     public Duration EndsAt => UsedAt + Lifetime;
 }
 
@@ -47,7 +47,7 @@ internal sealed class SessionTable
     /// </summary>
     public ApplyResult? Apply(LogIndex index, SessionUse use)
     {
-        Expire(use.ClusterTime);
+        Expire(use.SessionTime);
         if (use.Verb == SessionVerb.Open)
         {
             return Open(index, use);
@@ -62,10 +62,10 @@ internal sealed class SessionTable
         {
             case SessionVerb.Propose:
                 session = Advance(session, use.Target.OldestOpen);
-                Put(session with { UsedAt = use.ClusterTime });
+                Put(session with { UsedAt = use.SessionTime });
                 return Judge(session, index, use.Target.Number);
             case SessionVerb.Keep:
-                Put(Advance(session, use.Target.OldestOpen) with { UsedAt = use.ClusterTime });
+                Put(Advance(session, use.Target.OldestOpen) with { UsedAt = use.SessionTime });
                 return new ApplyResult(index, default);
             case SessionVerb.Close:
                 Drop(session);
@@ -123,7 +123,7 @@ internal sealed class SessionTable
             return new ApplyResult(index, default, ApplyOutcome.TooManySessions);
         }
 
-        Put(new Session(index, use.Lifetime, use.ClusterTime, 1, ImmutableSortedDictionary<ulong, SessionAnswer>.Empty, 0));
+        Put(new Session(index, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, SessionAnswer>.Empty, 0));
         return new ApplyResult(index, default);
     }
 

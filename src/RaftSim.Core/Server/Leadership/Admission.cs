@@ -84,7 +84,7 @@ internal sealed class Admission(
     private bool HasVersion(in Envelope envelope, Announcement announcement, string newcomer)
     {
         if (state.Clock > Duration.Zero && announcement.CommandLevel < ClusterCommand.ClockLevel
-            && self.Machine is not (null or NoStateMachine or { IsAddedLater: true }))
+            && AddedMachine.UsedFromStart(self.Machine) is not null)
         {
             Reject(envelope, announcement, ReasonCode.OlderRelease, $"{newcomer} is not admitted: it runs version "
                 + $"{announcement.Version}, which lacks the cluster time that all others have begun to use: upgrade it first");

@@ -40,7 +40,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         try
         {
             machine.ValidateCommand(propose.Payload);
-            int required = Math.Max(machine.RequiredVersion(propose.Payload), machine.IsAddedLater ? 1 : 0);
+            int required = Math.Max(machine.RequiredVersion(propose.Payload), AddedMachine.VersionMin(machine));
             request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
             return null;
         }
@@ -76,9 +76,9 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     private ErrorReply Refusal(ServerRequest request, int required, string server, int? version)
     {
         string unknown = $"the version of {server} is not known: start it or remove it first";
-        if (self.Machine is { IsAddedLater: true } added && LowestAdmitted == 0 && version is null or 0)
+        if (LowestAdmitted < AddedMachine.VersionMin(self.Machine) && version is null or 0)
         {
-            return AddedMachine.Refusal(added, version is null ? unknown : $"upgrade {server} first");
+            return AddedMachine.Refusal(self.Machine!, version is null ? unknown : $"upgrade {server} first");
         }
 
         return Refusal($"the {(request is ProposeRequest ? "command" : "saved state")} requires version {required} of the state "

@@ -76,7 +76,7 @@ internal sealed class Leadership
         if (leads is not null)
         {
             _members.BeginTerm(now);
-            Proposer.ClusterTimeAt(now);
+            Proposer.SessionTimeAt(now);
         }
 
         return true;
@@ -93,7 +93,7 @@ internal sealed class Leadership
         _isReady = true;
 
         // Only now is the time that others have led known completely. From here on, this server adds its own.
-        Proposer.ClusterTimeAt(now);
+        Proposer.SessionTimeAt(now);
         _clock.Read(now);
         return true;
     }

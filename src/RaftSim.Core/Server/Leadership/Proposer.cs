@@ -4,16 +4,16 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Appends commands to the leader's log. Those of client sessions carry the cluster time (dissertation §6.3). The sessions
+/// Appends commands to the leader's log. Those of client sessions carry the session time (dissertation §6.3). The sessions
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
     ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
 {
-    // The latest cluster time, when it was determined, and the term that this server leads and for which it is valid.
-    private Duration _clusterTime;
-    private MonoTime _clusterTimeAt;
-    private Term _clusterTimeIn;
+    // The latest session time, when it was determined, and the term that this server leads and for which it is valid.
+    private Duration _sessionTime;
+    private MonoTime _sessionTimeAt;
+    private Term _sessionTimeIn;
 
     // Commands that wait, in order of arrival, until the disk has taken earlier ones.
     private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
@@ -119,7 +119,7 @@ internal sealed class Proposer(
     /// <summary>Proposes the command for a request that concerns a client session.</summary>
     public void ProposeInSession(PendingRequest pending, MonoTime now)
     {
-        Duration time = ClusterTimeAt(now);
+        Duration time = SessionTimeAt(now);
         (SessionUse use, ReadOnlyMemory<byte> payload) = pending.Request switch
         {
             OpenSessionRequest open => (new SessionUse(SessionVerb.Open, default, open.Lifetime, time), default),
@@ -144,21 +144,21 @@ internal sealed class Proposer(
             : null;
 
     /// <summary>
-    /// Returns the cluster time, which continues from the committed one by this leader's clock. Until this leader is ready,
+    /// Returns the session time, which continues from the committed one by this leader's clock. Until this leader is ready,
     /// the result may be too low.
     /// </summary>
-    public Duration ClusterTimeAt(MonoTime now)
+    public Duration SessionTimeAt(MonoTime now)
     {
-        if (self.Raft.Term != _clusterTimeIn)
+        if (self.Raft.Term != _sessionTimeIn)
         {
             // The server has just become the leader. The time without a leader does not count. The first command may
             // come in the very step in which this server was elected.
-            (_clusterTimeIn, _clusterTime, _clusterTimeAt) = (self.Raft.Term, state.ClusterTime, now);
+            (_sessionTimeIn, _sessionTime, _sessionTimeAt) = (self.Raft.Term, state.SessionTime, now);
         }
 
-        Duration time = _clusterTime + (now - _clusterTimeAt);
-        _clusterTime = state.ClusterTime > time ? state.ClusterTime : time;
-        _clusterTimeAt = now;
-        return _clusterTime;
+        Duration time = _sessionTime + (now - _sessionTimeAt);
+        _sessionTime = state.SessionTime > time ? state.SessionTime : time;
+        _sessionTimeAt = now;
+        return _sessionTime;
     }
 }

@@ -29,7 +29,7 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
         TimeSpan? wakeAt;
         try
         {
-            wakeAt = self.Machine is { IsAddedLater: false } machine ? machine.WakeAt : null;
+            wakeAt = AddedMachine.UsedFromStart(self.Machine)?.WakeAt;
         }
         catch (Exception)
         {

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -79,7 +78,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     /// <summary>Refuses a request that an older leader would not answer at all.</summary>
     public ErrorReply? ObjectionForLeader(ServerRequest request)
     {
-        bool isForAdded = IsForAddedMachine(request);
+        bool isForAdded = AddedMachine.IsNeededBy(self.Machine, request);
         if ((request.Level == 0 && !isForAdded) || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
         {
             return null;
@@ -101,13 +100,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     /// </summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
         (request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
-            || IsForAddedMachine(request))
+            || AddedMachine.IsNeededBy(self.Machine, request))
         && members.FindLeader(self.Raft.Leader)?.Announcement is null;
-
-    private bool IsForAddedMachine(ServerRequest request) => self.Machine is { IsAddedLater: true } added
-        && (request is ProposeRequest or QueryRequest
-            || (request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin
-                && begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(added.SnapshotName))));
 
     private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
     {

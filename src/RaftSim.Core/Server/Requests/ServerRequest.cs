@@ -88,7 +88,7 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
 /// Opens a client session, in which commands are numbered. Answer: <see cref="SessionReply"/>. Source: dissertation §6.3.
 /// </summary>
 /// <param name="Lifetime">
-/// How long the session may be unused, by cluster time, before it expires: <see cref="LifetimeMin"/> to
+/// How long the session may be unused, by session time, before it expires: <see cref="LifetimeMin"/> to
 /// <see cref="LifetimeMax"/>.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// <param name="Autopilot">The autopilot settings; <see langword="null"/> if they had not been written yet.</param>
 /// <param name="CreateIndex">The index of the entry that first wrote them; 0 for none.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote them; 0 for none.</param>
-/// <param name="ClusterTime">How long the cluster had been led, by its leaders' clocks.</param>
+/// <param name="ClusterTime">The session time: how long the cluster had been led, by its leaders' clocks.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotManifest(
     LogIndex ConfigurationIndex,
@@ -41,4 +41,7 @@ public sealed record SnapshotManifest(
 
     /// <summary>Whether nothing follows in the snapshot, because the sessions and the state are with the state machine.</summary>
     internal bool IsStub { get; init; }
+
+    /// <inheritdoc cref="SessionUse.SessionTime"/>
+    internal Duration SessionTime => ClusterTime;
 }

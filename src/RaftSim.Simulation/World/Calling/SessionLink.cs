@@ -30,7 +30,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
         {
             case 0:
                 // The reply is lost.
-                return world.CallAsProgram(server, request, _ => answered(_broken));
+                return world.Calls.CallAsProgram(server, request, _ => answered(_broken));
             case 1:
                 // The request is late.
                 world.Callers.After(delay, () => Deliver(server, request));
@@ -39,9 +39,9 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
             case 2 or 3:
                 // The next attempt runs beside this one.
                 world.Callers.After(Duration.Zero, () => answered(_broken));
-                return world.CallAsProgram(server, request);
+                return world.Calls.CallAsProgram(server, request);
             default:
-                return world.CallAsProgram(server, request, answered);
+                return world.Calls.CallAsProgram(server, request, answered);
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     {
         if (!world.Callers.HaveStopped)
         {
-            world.CallAsProgram(server, request);
+            world.Calls.CallAsProgram(server, request);
         }
     }
 

@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
@@ -19,15 +18,9 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
     public void Read(Draw draw, int server)
     {
         Round round = _rounds.Join(world.At(server), out bool isFirst);
-        round.Checker.Joined(server);
         if (isFirst)
         {
             Send(round, draw);
-        }
-        else
-        {
-            world.Callers.HasSharedRead = true;
-            world.Callers.After(SharedReads.WaitMax + new Duration(1), round.Checker.Waited);
         }
 
         if (draw.PerMille(ReaderKey.GivesUp, 200))
@@ -38,12 +31,10 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 
     private void Send(Round round, Draw draw)
     {
-        round.Checker.Sent();
         round.Draw = draw;
         world.Callers.After(ReadLimits.Patience, () => Pass(round));
 
-        // Checkers identify a request by its object.
-        round.Request = world.CallAsProgram(round.Server.Number, question with { }, _ =>
+        round.Request = world.Calls.CallAsProgram(round.Server.Number, question with { }, _ =>
         {
             round.IsAnswered = true;
             Pass(round);
@@ -57,9 +48,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
             return;
         }
 
-        bool cancels = _rounds.Leave(round);
-        round.Checker.Left(cancels);
-        if (cancels && round.Request is { } request)
+        if (_rounds.Leave(round) && round.Request is { } request)
         {
             world.Callers.Hosts[request.Server].End(request);
             Pass(round);
@@ -86,8 +75,6 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 
     private sealed class Round(SimServer server) : ReadRound<SimServer>(server)
     {
-        public SharedReads Checker { get; } = new(server.Number);
-
         public Draw Draw { get; set; }
 
         public SimRequest? Request { get; set; }

@@ -2,7 +2,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The hosts, the clock and the timers of the programs that call servers, and what their checkers have seen.</summary>
+/// <summary>The hosts, the clock and the timers of the programs that call servers.</summary>
 internal sealed class SimCallers(Timeline timeline)
 {
     private readonly SlotPool<Action> _timers = new();
@@ -18,12 +18,6 @@ internal sealed class SimCallers(Timeline timeline)
 
     /// <summary>Whether the workload has ended.</summary>
     public bool HaveStopped { get; set; }
-
-    /// <summary>Whether a request had to wait for its round.</summary>
-    public bool HasBatched { get; set; }
-
-    /// <summary>Whether a read had to wait for an earlier one.</summary>
-    public bool HasSharedRead { get; set; }
 
     /// <summary>Whether a session was used that could have expired.</summary>
     public bool HasUsedSession { get; set; }
@@ -48,12 +42,4 @@ internal sealed class SimCallers(Timeline timeline)
 
     /// <summary>Runs the action of an event.</summary>
     public void Run(int slot) => Guard(_timers.Take(slot));
-
-    /// <summary>Adds for each checker of callers whether it had anything to judge.</summary>
-    public void Report(SortedDictionary<string, bool> judged)
-    {
-        judged[Batches.Name] = HasBatched;
-        judged[SharedReads.Name] = HasSharedRead;
-        judged[SessionAttempts.Name] = judged[SessionsLast.Name] = HasUsedSession;
-    }
 }

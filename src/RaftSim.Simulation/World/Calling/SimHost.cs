@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
@@ -19,7 +18,6 @@ internal sealed class SimHost
     private readonly Draw _draw;
     private readonly InputQueue _inputs = new();
     private readonly OpenCalls<SimRequest> _calls;
-    private readonly Batches _checker;
     private MonoTime _sleepsUntil = MonoTime.Never;
     private ulong _draws;
     private bool _isPoolBusy;
@@ -35,12 +33,11 @@ internal sealed class SimHost
         // A batch of the real size would seldom be full.
         int fullBatch = 2 << _draw.Below(HostKey.FullBatch, 4);
         _calls = new(fullBatch, () => _isPoolBusy);
-        _checker = new Batches(server.Number, fullBatch);
     }
 
     private MonoTime Now => _world.Callers.Now;
 
-    /// <summary>Returns the refusal of a request if too many callers wait. Only a trial has as many.</summary>
+    /// <summary>Returns the refusal of a request if too many callers wait. Only a test has as many.</summary>
     public ErrorReply? Objection(ServerRequest request) => _calls.Objection(request);
 
     /// <summary>Accepts a request. Unless it may gather with others, the server receives it at once.</summary>
@@ -48,9 +45,7 @@ internal sealed class SimHost
     {
         _isPoolBusy = mayGather && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
         CallRoute route = _calls.RouteOf(call.Request, mayGather);
-        _checker.Called(call, route, mayGather, _isPoolBusy, Now);
         _calls.Add(call.Id, call.Request, call);
-        _world.Callers.HasBatched |= route is CallRoute.Held or CallRoute.Deferred;
         switch (route)
         {
             case CallRoute.Held:
@@ -64,14 +59,12 @@ internal sealed class SimHost
                 break;
         }
 
-        _checker.Returned(route);
         ScheduleBatchIfDue();
     }
 
     /// <summary>Passes an input to the server at once.</summary>
     public void Post(in ServerInput input)
     {
-        _checker.Released();
         _inputs.Post(input);
         RunRound();
     }
@@ -83,7 +76,6 @@ internal sealed class SimHost
     public SimRequest? End(SimRequest request)
     {
         SimRequest? caller = _calls.Remove(request.Id);
-        _checker.Ended(request, caller);
         ScheduleBatchIfDue();
         return caller;
     }
@@ -92,9 +84,7 @@ internal sealed class SimHost
     public void Close()
     {
         _isClosed = true;
-        (SimRequest Caller, ErrorReply Reply)[] replies = _calls.RemoveAll(StopReason);
-        _checker.Stopped(replies);
-        foreach ((SimRequest caller, ErrorReply reply) in replies)
+        foreach ((SimRequest caller, ErrorReply reply) in _calls.RemoveAll(StopReason))
         {
             Tell(caller, reply);
         }
@@ -149,10 +139,6 @@ internal sealed class SimHost
             _isBatchScheduled = true;
             OnPool(HandleBatch);
         }
-        else if (!_areQueriesScheduled)
-        {
-            _checker.Rests();
-        }
     }
 
     private void HandleBatch()
@@ -204,13 +190,7 @@ internal sealed class SimHost
 
     private void RunRound()
     {
-        ReadOnlySpan<ServerInput> inputs = _inputs.Take();
-        foreach (ref readonly ServerInput input in inputs)
-        {
-            _checker.Received(input, Now);
-        }
-
-        _world.Take(_server, inputs);
+        _world.Loop.Take(_server, _inputs.Take());
         _inputs.Forget();
     }
 

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Runs one client session, as <c>ClientSession</c> does. <see cref="SessionCalls"/> decides; this class replaces tasks and
-/// timers with events, and shows every step to the checkers.
+/// timers with events.
 /// </summary>
 internal sealed class SimSession
 {
@@ -14,15 +14,11 @@ internal sealed class SimSession
     private readonly SimWorld _world;
     private readonly int _firstServer;
     private readonly int _window;
-    private readonly Duration _repeatFor;
     private readonly bool _keepsAlive;
     private readonly SessionCalls _session;
     private readonly SessionLink _link;
-    private readonly SessionNumbering _numbering;
     private readonly SessionsLast _lasts;
     private readonly List<Call> _calls = [];
-    private LogIndex _id;
-    private int _failures;
 
     public SimSession(SimWorld world, Draw draw, int firstServer)
     {
@@ -31,17 +27,16 @@ internal sealed class SimSession
 
         // A window of the real size would seldom be full.
         _window = 1 << draw.Below(SessionKey.Window, 4);
-        _repeatFor = Duration.Milliseconds(RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)]);
+        int repeatFor = RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)];
         _keepsAlive = draw.PerMille(SessionKey.KeepsAlive, 300);
         int servers = world.ServerCount;
-        _session = new SessionCalls(() => servers, lifetime, _repeatFor, _window);
+        _session = new SessionCalls(() => servers, lifetime, Duration.Milliseconds(repeatFor), _window);
         _link = new SessionLink(world, draw.At(LinkPart));
-        _numbering = new SessionNumbering(_window);
         _lasts = new SessionsLast(lifetime, world.Options.DriftPpmMax);
     }
 
     /// <summary>Whether a server has opened the session.</summary>
-    public bool IsOpen => _id > LogIndex.Zero;
+    public bool IsOpen => _session.Id > LogIndex.Zero;
 
     /// <summary>Whether the session could not be opened, has expired, or was given up.</summary>
     public bool IsOver { get; private set; }
@@ -67,8 +62,6 @@ internal sealed class SimSession
     public void Propose(byte[] payload)
     {
         Call call = Begin(_session.Propose(payload, Now));
-        call.Payload = payload;
-        _numbering.Called(call.Checker);
         if (!call.State.IsWaiting)
         {
             Attempt(call);
@@ -77,8 +70,6 @@ internal sealed class SimSession
         {
             After(patience, call, () => Refuse(call));
         }
-
-        _numbering.Rests();
     }
 
     /// <summary>Gives up one of the <see cref="Calls"/>.</summary>
@@ -103,7 +94,7 @@ internal sealed class SimSession
 
     private Call Begin(SessionCall state)
     {
-        Call call = new(state, new SessionAttempts(_world.ServerCount, _repeatFor, Now));
+        Call call = new(state);
         _calls.Add(call);
         return call;
     }
@@ -112,16 +103,9 @@ internal sealed class SimSession
     {
         MonoTime askedAt = Now;
         ServerRequest request = _session.Attempt(call.State, askedAt);
-        call.Checker.Sent(request, call.State.Server, isAlone: _failures == call.FailuresBefore + 1, askedAt);
-        call.FailuresBefore = _failures;
-        if (request is KeepSessionRequest keep)
+        if (request is ProposeRequest { Session.Number: var number } && number != (call.Number ??= number))
         {
-            _numbering.Sent(_id, keep);
-        }
-        else if (call.Payload is { } payload)
-        {
-            ProposeRequest? propose = request as ProposeRequest;
-            _numbering.Sent(call.Checker, _id, propose?.Payload.Span.SequenceEqual(payload) == true ? propose.Session : null);
+            throw new ViolationException("exactly-once", $"a client session repeats its command {call.Number} as {number}");
         }
 
         call.Sent = _link.Send((_firstServer + call.State.Server) % _world.ServerCount, request, reply =>
@@ -136,11 +120,8 @@ internal sealed class SimSession
     private void Answer(Call call, ServerReply reply, MonoTime askedAt)
     {
         ServerReply? final = _session.Answer(call.State, reply, Now);
-        call.Checker.Answered(reply, final, Now);
         _lasts.Answered(reply, askedAt, Now);
-        _failures += reply is ErrorReply ? 1 : 0;
         _world.Callers.HasUsedSession |= reply is CommandReply or DoneReply;
-        _id = reply is SessionReply opened ? opened.Session : _id;
         if (final is null)
         {
             After(call.State.Pause, call, () => Attempt(call));
@@ -151,11 +132,6 @@ internal sealed class SimSession
         }
         else
         {
-            if (final is ErrorReply && call.State.Request is KeepSessionRequest)
-            {
-                _lasts.RenewalFailed(Now);
-            }
-
             call.Renews |= final is SessionReply && _keepsAlive;
             End(call);
         }
@@ -165,7 +141,6 @@ internal sealed class SimSession
     {
         if (call.State.IsWaiting)
         {
-            call.Checker.Refused(_session.NoTurn, Now);
             End(call);
         }
     }
@@ -174,7 +149,6 @@ internal sealed class SimSession
     {
         call.IsOver = true;
         _calls.Remove(call);
-        _numbering.Ended(call.Checker);
         if (call.Sent is { IsOver: false } sent)
         {
             _world.Callers.Hosts[sent.Server].End(sent);
@@ -185,7 +159,6 @@ internal sealed class SimSession
             Attempt(_calls.First(waiting => waiting.State == admitted));
         }
 
-        _numbering.Rests();
         if (call.Renews)
         {
             KeepAlive();
@@ -199,7 +172,6 @@ internal sealed class SimSession
             return;
         }
 
-        _lasts.Planned(_session.KeepAt);
         if (_session.KeepAt > Now)
         {
             _world.Callers.After(_session.KeepAt - Now, KeepAlive);
@@ -220,18 +192,14 @@ internal sealed class SimSession
         }
     });
 
-    private sealed class Call(SessionCall state, SessionAttempts checker)
+    private sealed class Call(SessionCall state)
     {
         public SessionCall State { get; } = state;
 
-        public SessionAttempts Checker { get; } = checker;
-
-        public byte[]? Payload { get; set; }
+        /// <summary>The number of a command in its first attempt. Under another one, it could be applied again.</summary>
+        public ulong? Number { get; set; }
 
         public SimRequest? Sent { get; set; }
-
-        /// <summary>How many attempts of the session had failed when the last one of this call began.</summary>
-        public int FailuresBefore { get; set; }
 
         /// <summary>Whether the next renewal is planned when this call ends.</summary>
         public bool Renews { get; set; }

@@ -1,0 +1,120 @@
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Follows the client sessions in the committed log. A session is open until it is closed or has been unused for more than its
+/// lifetime, and it forgets the numbers below the oldest open one. Every reply must be the outcome of an entry that was
+/// committed after the request, and only commands of open sessions are applied. Source: dissertation §6.3.
+/// </summary>
+internal sealed class SessionAnswers(SimWorld world, CommitHistory history) : IJudge
+{
+    private readonly Lookup<LogIndex, Session> _sessions = new();
+
+    // The last entry for each use of a session and each outcome. The outcome is the reason for a refusal, or none.
+    private readonly Lookup<(SessionVerb Verb, SessionNumber Target, ReasonCode Outcome), LogIndex> _entries = new();
+    private readonly Lookup<LogIndex, ReasonCode> _refused = new();
+    private readonly WireDecoder _decoder = new();
+    private LogIndex _followed;
+    private Duration _time;
+
+    /// <inheritdoc/>
+    public string Name => "session-answers";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Applied(in AppliedObservation observation)
+    {
+        if (observation.Entry.Session is not { } use)
+        {
+            return;
+        }
+
+        Follow();
+        if (_refused.TryFind(observation.Entry.Index, out ReasonCode reason))
+        {
+            throw new ViolationException(Name, $"server {observation.Server} applied number {use.Target.Number} of session "
+                + $"{use.Target.Session} at index {observation.Entry.Index}, but had to refuse it: {reason}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public string? Delivered(TakenRequest taken, ServerReply reply)
+    {
+        HasJudged = true;
+        Follow();
+        ReasonCode outcome = reply is ErrorReply error ? error.Reason : ReasonCode.None;
+        bool isTrue = (reply is not ErrorReply || outcome != ReasonCode.None) && taken.Request switch
+        {
+            OpenSessionRequest open =>
+                _sessions.TryFind(((SessionReply)reply).Session, out Session opened) && opened.Lifetime == open.Lifetime,
+            KeepSessionRequest keep => Has(SessionVerb.Keep, new(keep.Session, 0, keep.OldestOpen), outcome),
+            CloseSessionRequest close => Has(SessionVerb.Close, new(close.Session, 0, 0), outcome),
+
+            // Long answers are forgotten early, and only a state machine of the user has those.
+            ProposeRequest { Session: { } number } => Has(SessionVerb.Propose, number, outcome)
+                || (outcome == ReasonCode.NumberForgotten && world.HasUserMachine
+                    && Has(SessionVerb.Propose, number, ReasonCode.None)),
+            _ => false,
+        };
+        return isTrue ? null : $"no entry after index {taken.Committed} had that outcome";
+
+        bool Has(SessionVerb verb, SessionNumber target, ReasonCode reason) =>
+            _entries.TryFind((verb, target, reason), out LogIndex index) && index > taken.Committed;
+    }
+
+    private void Follow()
+    {
+        while (_followed < history.Last)
+        {
+            _followed = _followed.Next;
+            if (history.EntryAt(_followed) is { Kind: EntryKind.Command } entry
+                && _decoder.DecodeCommand(entry.Payload) is SessionCommand { Use: var use })
+            {
+                _time = use.ClusterTime > _time ? use.ClusterTime : _time;
+                ReasonCode outcome = Follow(use);
+                _entries[(use.Verb, use.Target, outcome)] = _followed;
+                if (outcome != ReasonCode.None)
+                {
+                    _refused[_followed] = outcome;
+                }
+            }
+        }
+    }
+
+    private ReasonCode Follow(SessionUse use)
+    {
+        if (use.Verb == SessionVerb.Open)
+        {
+            _sessions[_followed] = new Session(use.Lifetime) { UsedAt = _time };
+            return ReasonCode.None;
+        }
+
+        if (!_sessions.TryFind(use.Target.Session, out Session session) || session.IsClosed
+            || _time - session.UsedAt > session.Lifetime)
+        {
+            return use.Verb == SessionVerb.Close ? ReasonCode.None : ReasonCode.SessionNotOpen;
+        }
+
+        session.IsClosed = use.Verb == SessionVerb.Close;
+        session.UsedAt = _time;
+        session.OldestOpen = Math.Max(session.OldestOpen, use.Target.OldestOpen);
+        return use.Verb == SessionVerb.Propose && use.Target.Number < session.OldestOpen
+            ? ReasonCode.NumberForgotten
+            : ReasonCode.None;
+    }
+
+    private sealed class Session(Duration lifetime)
+    {
+        public Duration Lifetime => lifetime;
+
+        public Duration UsedAt { get; set; }
+
+        public ulong OldestOpen { get; set; }
+
+        public bool IsClosed { get; set; }
+    }
+}

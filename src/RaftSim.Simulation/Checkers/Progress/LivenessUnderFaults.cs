@@ -1,0 +1,333 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Ending;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks that the cluster makes progress even during faults. Something must be committed within a bound while one
+/// server exchanges messages with a majority of its voters, has a log at least as new as theirs, and all of them are
+/// up, undisturbed and have working disks. These servers need no others, so no other server may stop them (Howard and
+/// Abraham, "Raft does not guarantee liveness in the face of network faults", 2020).
+/// </summary>
+/// <param name="world">
+/// The world, in which callers must be asking for writes. If there is a leader without anything of its own to commit,
+/// the time counts from the third write that a server of that majority was asked for.
+/// </param>
+internal sealed class LivenessUnderFaults(SimWorld world)
+{
+    public const string Name = "liveness-under-faults";
+
+    // The number of pairs grows with the square, so worlds of many servers are not checked.
+    private const int ServersMax = 15;
+
+    // Votes may split repeatedly, and each attempt takes up to two election timeouts.
+    public const int ElectionTimeouts = 20;
+
+    // One or two writes that are on their way to a leader may be lost when it goes.
+    private const int WritesWanted = 3;
+
+    private static readonly Duration _lookEvery = Duration.Milliseconds(100);
+
+    private readonly long[] _since = new long[world.ServerCount * world.ServerCount];
+    private readonly ulong[] _durable = new ulong[world.ServerCount];
+    private readonly long[] _quiet = new long[world.ServerCount];
+    private readonly long[] _ledSince = new long[world.ServerCount];
+    private readonly int[] _writes = new int[world.ServerCount];
+    private readonly long[] _wantedAt = new long[world.ServerCount];
+    private readonly ulong[] _slowest = new ulong[world.ServerCount];
+    private readonly long[] _caughtUpAt = new long[world.ServerCount];
+    private readonly long[] _followedAt = new long[world.ServerCount];
+    private readonly Quorum[] _quorums = new Quorum[world.ServerCount];
+
+    // The last term in which each server, as its leader, has asked another one to take over.
+    private readonly Term[] _calledIn = new Term[world.ServerCount];
+    private readonly Duration _bound = world.Servers[0].Options.ElectionTimeout * ElectionTimeouts;
+    private Term _newestTerm;
+    private long _newestTermAt;
+    private ulong _progress;
+    private (int Leader, int Incarnation, LogIndex ConfigurationIndex, Configuration Configuration)? _progressOf;
+    private LogIndex _committed;
+    private long _progressAt;
+
+    // When a leader last had nothing to do. While there is no leader, the time counts from then.
+    private long _idleAt;
+    private long _lookAt;
+    private long _lookedAt;
+
+    // When the network last lost or delayed too many messages for an election to be certain.
+    private long _badAt;
+    private int _requests = world.Requests.Count;
+
+    /// <summary>Whether a majority was undisturbed for a whole bound in which it had something to commit.</summary>
+    public bool HasJudged { get; private set; }
+
+    /// <summary>Whether a server could exchange messages with a leader for a whole bound.</summary>
+    public bool HasJudgedFollowers { get; private set; }
+
+    /// <summary>Whether a leader was protected from being deposed.</summary>
+    public bool HasJudgedLeaders { get; private set; }
+
+    /// <summary>Whether it has judged all three.</summary>
+    public bool HasJudgedAll => HasJudged && HasJudgedFollowers && HasJudgedLeaders;
+
+    /// <summary>
+    /// Checks the world, if it is time to. Must be called before anything happens at <paramref name="now"/>.
+    /// </summary>
+    public void Look(long now)
+    {
+        if (now < _lookAt || !IsFit)
+        {
+            _badAt = IsFit ? _badAt : now;
+            return;
+        }
+
+        _lookAt = now + _lookEvery.Nanos;
+        CountWrites(now);
+        _lookedAt = now;
+        NoteProgress(now);
+        bool isLed = world.Leader is not null;
+        _idleAt = isLed && IsDone(world.Status(world.Leader!.Value)) ? now : _idleAt;
+        foreach (SimServer server in world.Servers)
+        {
+            long reached = QuietSince(server, now);
+            if (server.Number == world.Leader)
+            {
+                long led = Math.Max(reached, _ledSince[server.Number]);
+                HasJudgedLeaders |= _calledIn[server.Number] != server.Status.Term
+                    && now - led > (server.Options.ElectionTimeout * 2).Nanos;
+                RequireFollowers(server, led, now);
+            }
+
+            long quiet = Math.Max(reached, _caughtUpAt[server.Number]);
+            HasJudged |= now - reached >= _bound.Nanos && _progressAt > reached;
+            long since = Math.Max(quiet, isLed ? WantedSince(server, now) : Math.Max(_progressAt, _idleAt));
+            if (now - since >= _bound.Nanos)
+            {
+                throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
+                    + $"{server.Number} reached a majority with logs no newer than its own: {Liveness.Describe(world)}");
+            }
+        }
+    }
+
+    /// <summary>
+    /// Checks an observation: a leader followed by an undisturbed majority must not be deposed by a server that was not
+    /// already in a newer term (§4.2.3, §9.6), unless the leader itself has asked another one to take over. The new
+    /// leader must first be known, because a server that has just learned that it could win an election goes on to hold
+    /// it.
+    /// </summary>
+    public void Observe(in ServerObservation seen)
+    {
+        long now = world.Now.Nanos;
+        if (seen.Now.Term > _newestTerm)
+        {
+            (_newestTerm, _newestTermAt) = (seen.Now.Term, now);
+        }
+
+        if (seen.BecameLeader)
+        {
+            _ledSince[seen.Server] = now;
+        }
+
+        if (!seen.Now.TransferTarget.IsNone)
+        {
+            _calledIn[seen.Server] = seen.Now.Term;
+        }
+
+        if (!IsFit || seen.Before.Role != RaftRole.Leader || seen.Now.Term == seen.Before.Term
+            || _calledIn[seen.Server] == seen.Before.Term)
+        {
+            return;
+        }
+
+        SimServer server = world.Servers[seen.Server];
+        long quiet = Math.Max(QuietSince(server, now), _ledSince[seen.Server]) + (server.Options.ElectionTimeout * 2).Nanos;
+        if (_newestTermAt >= quiet)
+        {
+            throw new ViolationException("leaders-stay", $"server {seen.Server} led term {seen.Before.Term} and reached a "
+                + $"majority, but was deposed by term {_newestTerm}, which another server started in the meantime: "
+                + $"{Liveness.Describe(world)}");
+        }
+    }
+
+    // Requires that no server is left out: an undisturbed voter that exchanges messages with a leader must follow it,
+    // too, within the bound, if a majority follows that leader.
+    private void RequireFollowers(SimServer leader, long quiet, long now)
+    {
+        foreach (SimServer other in world.Servers)
+        {
+            ref long followed = ref _followedAt[other.Number];
+            followed = other.Status.Leader == leader.Status.Self && other.Status.Term == leader.Status.Term ? now : followed;
+            long reached = _since[(leader.Number * world.ServerCount) + other.Number];
+            HasJudgedFollowers |= other != leader && now - Math.Max(reached, quiet) >= _bound.Nanos;
+            if (other != leader && now - Math.Max(followed, Math.Max(reached, quiet)) >= _bound.Nanos)
+            {
+                throw new ViolationException("all-follow", $"for {_bound.Rounded()} server {leader.Number} led and reached "
+                    + $"server {other.Number}, which does not follow it: {Liveness.Describe(world)}");
+            }
+        }
+    }
+
+    private bool IsFit => world.ServerCount <= ServersMax && IsBearable(world.Network.Options);
+
+    private static bool IsDone(in RaftStatus leader) => leader.Commit == leader.LastIndex && leader.LastTerm == leader.Term;
+
+    // Progress is a commit, or a longer log on the disks of a majority of the leader's voters. The latter counts because a
+    // new leader must replicate a backlog before it can commit anything of its own term.
+    private void NoteProgress(long now)
+    {
+        SimServer? leader = world.Leader is int number ? world.At(number) : null;
+        Configuration? configuration = leader?.Status.Configuration;
+        int count = 0;
+        foreach (SimServer server in world.Servers)
+        {
+            if (configuration is null ? world.IsHere(server.Number) : IsVoter(configuration, server))
+            {
+                _durable[count++] = server.Status.DurableIndex.Value;
+            }
+        }
+
+        Array.Sort(_durable, 0, count);
+        ulong progress = world.Committed.Value + (count > 0 ? _durable[(count - 1) / 2] : 0);
+        (int, int, LogIndex, Configuration)? progressOf =
+            leader is null ? null : (leader.Number, leader.Incarnation, leader.Status.ConfigurationIndex, configuration!);
+        if (progressOf != _progressOf)
+        {
+            // The leader or the voters are others, so the values cannot be compared.
+            bool hasCommitted = world.Committed > _committed;
+            (_progressOf, _progress) = (progressOf, hasCommitted ? 0 : progress);
+        }
+
+        _committed = world.Committed;
+        if (progress > _progress)
+        {
+            (_progress, _progressAt) = (progress, now);
+            Array.Clear(_writes);
+        }
+    }
+
+    // Counts the writes that each server could commit. A write counts only if the server that was asked belongs to the
+    // majority that needs no others.
+    private void CountWrites(long now)
+    {
+        for (; _requests < world.Requests.Count; _requests++)
+        {
+            SimRequest request = world.Requests[_requests];
+            if (request.Request is not ProposeRequest || world.IsCopy(request.Server))
+            {
+                continue;
+            }
+
+            foreach (SimServer server in world.Servers)
+            {
+                if (_since[(server.Number * world.ServerCount) + request.Server] < _lookedAt
+                    && ++_writes[server.Number] == WritesWanted)
+                {
+                    _wantedAt[server.Number] = now;
+                }
+            }
+        }
+    }
+
+    private long WantedSince(SimServer server, long now) =>
+        _writes[server.Number] >= WritesWanted ? _wantedAt[server.Number] : now;
+
+    // Returns since when a majority of voters, including the server itself, has been undisturbed and in contact with
+    // the server; the current time if there is no such majority.
+    private long QuietSince(SimServer server, long now)
+    {
+        Configuration configuration = server.Status.Configuration;
+        int count = 0;
+        ulong slowest = ulong.MaxValue;
+        foreach (SimServer other in world.Servers)
+        {
+            ref long since = ref _since[(server.Number * world.ServerCount) + other.Number];
+            bool isFit = IsVoter(configuration, other) && IsSound(other, now)
+                && (other == server || (Reaches(server, other) && Reaches(other, server) && IsAsNew(server, other)));
+            since = isFit ? Math.Max(since, other.DisturbedAt) : now;
+            if (isFit || other == server)
+            {
+                _quiet[count++] = since;
+                slowest = Math.Min(slowest, other.Status.DurableIndex.Value);
+            }
+        }
+
+        int majority = Rulebook.Majority(configuration);
+        ref Quorum quorum = ref _quorums[server.Number];
+        quorum = quorum.Becomes(majority, now);
+        NoteCatchUp(server, slowest, now);
+        if (count < majority || configuration.VoterCount == 0)
+        {
+            return now;
+        }
+
+        Span<long> quiet = _quiet.AsSpan(0, count);
+        quiet.Sort();
+        long own = _since[(server.Number * world.ServerCount) + server.Number];
+        return Math.Max(Math.Max(own, _badAt), quorum.SinceWhen(quiet));
+    }
+
+    // Records the progress of the slowest server of the majority. It may have a lot to catch up on, in small steps,
+    // before more entries are on most disks.
+    private void NoteCatchUp(SimServer server, ulong slowest, long now)
+    {
+        if (slowest > _slowest[server.Number])
+        {
+            _caughtUpAt[server.Number] = now;
+        }
+
+        _slowest[server.Number] = slowest;
+    }
+
+    private static bool IsVoter(Configuration configuration, SimServer server) =>
+        configuration.TryFind(server.Status.Self, out ConfiguredServer member)
+        && member.Suffrage == Suffrage.Voter
+        && member.Disk == server.DiskId
+        && member.Address == server.Options.Address;
+
+    private static bool IsSound(SimServer server, long now) => server is
+        {
+            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowness: 1, Doom: PendingDiskLoss.None, CrashAtIo: 0,
+            Disk.IsFull: false,
+        }
+        && server.StepMean == Duration.Zero
+        && server.DiskStall == Duration.Zero
+        && server.DisturbedAt <= now;
+
+    private bool Reaches(SimServer from, SimServer to) =>
+        world.Network.Rule is null && !world.Network.IsBlocked(from.Number, to.Number);
+
+    private static bool IsAsNew(SimServer server, SimServer other) => server.Status.LastTerm > other.Status.LastTerm
+        || (server.Status.LastTerm == other.Status.LastTerm && server.Status.LastIndex >= other.Status.LastIndex);
+
+    // The size of a majority, and since when it has been one. When a server is removed, fewer servers may be a
+    // majority, but only from then on. The larger number was a majority before, too.
+    private readonly record struct Quorum(int Size, long Since, int SizeBefore, long SinceBefore)
+    {
+        public Quorum Becomes(int size, long now)
+        {
+            if (size < Size)
+            {
+                return new(size, now, Size, Since);
+            }
+
+            return size >= SizeBefore ? new(size, SizeBefore > 0 ? SinceBefore : Since, 0, 0) : this with { Size = size };
+        }
+
+        /// <summary>
+        /// Returns since when there has been a majority, given the times since which servers are undisturbed, the
+        /// earliest first.
+        /// </summary>
+        public long SinceWhen(ReadOnlySpan<long> quiet)
+        {
+            long since = Math.Max(quiet[Size - 1], Since);
+            return SizeBefore == 0 || quiet.Length < SizeBefore
+                ? since
+                : Math.Min(since, Math.Max(quiet[SizeBefore - 1], SinceBefore));
+        }
+    }
+
+    // With more loss or delay than this, an election may fail any number of times.
+    private static bool IsBearable(LinkOptions options) =>
+        options is { DropPerMille: <= 12, SlowPerMille: <= 8, CorruptPerMille: <= 1 };
+}

@@ -1,0 +1,86 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks that no server is reported whose state is right. In a world where nothing was made to differ, a report shows a mistake
+/// of the state machine.
+/// </summary>
+internal sealed class Checksums(SimWorld world) : IChecker
+{
+    // The servers that may have had a wrong state, and the snapshots that may hold one.
+    private readonly SortedSet<int> _suspects = [];
+    private readonly SortedSet<LogIndex> _suspectSnapshots = [];
+    private bool _mayLackMajority;
+
+    /// <inheritdoc/>
+    public string Name => "checksums";
+
+    /// <summary>Whether a state was made to differ, so that the cluster need not become healthy.</summary>
+    public bool IsPlanted => _suspects.Count > 0;
+
+    /// <summary>Notes that the state of a server differs from now on, or may do so.</summary>
+    public void Plant(int server)
+    {
+        _suspects.Add(server);
+        world.Checkers.Find<StateMachineSafety>()!.AnswersMayDiffer = true;
+        world.Checkers.Find<Linearizability>()!.AnswersMayDiffer = true;
+        Array.ForEach([.. world.Servers], one => NoteVoters(one.Status.Configuration));
+    }
+
+    /// <summary>Notes that a server captures its state for a snapshot.</summary>
+    public void Captured(int server, LogIndex through)
+    {
+        if (_suspects.Contains(server))
+        {
+            _suspectSnapshots.Add(through);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Restored(int server, int incarnation, LogIndex through)
+    {
+        if (_suspectSnapshots.Contains(through))
+        {
+            Plant(server);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (IsPlanted)
+        {
+            NoteVoters(observation.Now.Configuration);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        if (raised.Code is { Action: EventAction.CompareState, Phase: EventPhase.Failed })
+        {
+            throw new ViolationException(Name, $"on server {server}, {raised.Text}");
+        }
+
+        if (raised.Code is { Action: EventAction.CompareState, Reason: ReasonCode.StateDiffers }
+            && !_suspects.Contains(server) && !_mayLackMajority)
+        {
+            throw new ViolationException(Name, $"server {server} is reported: {raised.Text}");
+        }
+    }
+
+    private void NoteVoters(Configuration configuration)
+    {
+        int voters = 0, right = 0;
+        foreach (ConfiguredServer voter in configuration.Servers)
+        {
+            int vote = voter.Suffrage == Suffrage.Voter ? 1 : 0;
+            voters += vote;
+            right += _suspects.Any(suspect => world.At(suspect).DiskId == voter.Disk) ? 0 : vote;
+        }
+
+        _mayLackMajority |= voters > 0 && right < Rulebook.Majority(voters);
+    }
+}

@@ -1,0 +1,143 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks the promises around a state on disk. A start finds at least what was durable, with the sessions and the checksum of
+/// that index, and restores no snapshot that it does not need. The log is kept until the state is durable. A snapshot is taken
+/// only for another server that has asked for one.
+/// </summary>
+internal sealed class StatesOnDisk(SimWorld world) : IChecker
+{
+    public const string Name = "state-on-disk";
+
+    private readonly PerServer<Run> _runs = new(_ => new Run());
+    private readonly PerServer<LogIndex> _durable = new(_ => LogIndex.Zero);
+    private readonly Lookup<LogIndex, Extras> _extras = new();
+
+    /// <inheritdoc/>
+    string IChecker.Name => Name;
+
+    /// <inheritdoc/>
+    /// <remarks>Most worlds have no state on disk.</remarks>
+    public bool? HasJudged { get; private set; }
+
+    /// <summary>Handles the start of a state machine whose checkpoint has an index; 0 if it has no checkpoint.</summary>
+    public void Opened(int server, LogIndex index, Extras extras)
+    {
+        if (index < _durable[server])
+        {
+            throw Broken(server, $"has opened {Describe(index)}, although its state was durable up to index {_durable[server]}");
+        }
+
+        if (_extras.TryFind(index, out Extras stored) && stored != extras)
+        {
+            throw Broken(server, $"has opened {Describe(index)} and {extras}, but that state was persisted with {stored}");
+        }
+
+        HasJudged = HasJudged == true || index > LogIndex.Zero;
+        _durable[server] = index;
+        _runs[server] = new Run { IsOpen = true, Opened = index };
+    }
+
+    /// <summary>Handles a call of <see cref="IDiskStateMachine.Persist"/>.</summary>
+    public void Persisted(int server, LogIndex index, Extras extras)
+    {
+        _runs[server].Persisted = index;
+        _extras.Add(index, extras);
+    }
+
+    /// <summary>Handles the commit of an operator's restore.</summary>
+    public void Replaced(int server, LogIndex index) => _runs[server].Replaced = index;
+
+    /// <summary>Handles the capture of a whole snapshot that the server will store.</summary>
+    public void Captured(int server, LogIndex index)
+    {
+        Run run = _runs[server];
+        if (run.IsOpen && run.Requests-- == 0)
+        {
+            throw Broken(server, $"takes a snapshot of index {index}, although no server has asked for one");
+        }
+
+        run.InSnapshot = LogIndex.Max(run.InSnapshot, index);
+    }
+
+    /// <summary>Notes what is durable, after a batch of calls that no crash has interrupted.</summary>
+    public void Survived(int server, LogIndex? reported)
+    {
+        Run run = _runs[server];
+        LogIndex synced = reported is { } shown ? LogIndex.Min(world.Checkers.Order.InLog(shown), run.Persisted) : run.Persisted;
+        _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, run.Replaced));
+    }
+
+    /// <summary>Forgets the state of a server, because its disk was emptied.</summary>
+    public void Wiped(int server) => _durable[server] = LogIndex.Zero;
+
+    /// <inheritdoc/>
+    public void Restored(int server, int incarnation, LogIndex through)
+    {
+        Run run = _runs[server];
+        if (run.IsOpen && through <= run.Opened)
+        {
+            throw Broken(server, $"restores a snapshot of index {through} over {Describe(run.Opened)}");
+        }
+
+        run.Replaced = run.IsOpen ? through : LogIndex.Zero;
+    }
+
+    /// <inheritdoc/>
+    public void Received(int server, in Envelope envelope)
+    {
+        Run run = _runs[server];
+        if (envelope.Message.Kind == ServerMessageKind.SnapshotRequest)
+        {
+            run.Requests++;
+        }
+        else if (envelope.Message.Kind == ServerMessageKind.SnapshotChunk && envelope.Message.Body is SnapshotChunk chunk)
+        {
+            run.InSnapshot = LogIndex.Max(run.InSnapshot, chunk.Snapshot.Last.Index);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        Run run = _runs[observation.Server];
+        LogIndex start = observation.Now.LogStart.Index;
+        if (run.IsOpen && start > _durable[observation.Server] && start > run.InSnapshot)
+        {
+            throw Broken(observation.Server, $"has dropped its log up to index {start}, but its state is durable only up to "
+                + $"index {_durable[observation.Server]}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server) => _runs[server] = new Run();
+
+    /// <summary>Describes an opened state.</summary>
+    public static string Describe(LogIndex index) =>
+        index > LogIndex.Zero ? $"a state with the checkpoint of index {index}" : "a state without a checkpoint";
+
+    private static ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
+
+    /// <summary>What a server keeps beside the state of its state machine.</summary>
+    internal readonly record struct Extras(int Sessions, RunningChecksum Checksum);
+
+    // What is known of one incarnation.
+    private sealed class Run
+    {
+        public bool IsOpen { get; init; }
+
+        public LogIndex Opened { get; init; }
+
+        public LogIndex Persisted { get; set; }
+
+        public LogIndex Replaced { get; set; }
+
+        /// <summary>The highest index of a whole snapshot that the server may have stored.</summary>
+        public LogIndex InSnapshot { get; set; }
+
+        /// <summary>The requests for chunks that have not caused a snapshot.</summary>
+        public int Requests { get; set; }
+    }
+}

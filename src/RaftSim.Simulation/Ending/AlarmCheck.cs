@@ -1,0 +1,31 @@
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>Sets an alarm in an idle cluster, which must ring on time.</summary>
+internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
+{
+    // For the messages, syncs and batches of the slowest world.
+    private static readonly Duration _slack = Duration.Seconds(2);
+
+    /// <inheritdoc/>
+    public override string Name => Wakes.Name;
+
+    protected override void Run(int leader)
+    {
+        Term term = World.Status(leader).Term;
+        Write(leader, TallyServices.AlarmCommand);
+        TimeSpan? alarm = ServicesOf(leader).Alarm;
+
+        // The leader allows for a fast clock, and may have a slow one.
+        long drift = World.Options.DriftPpmMax;
+        long allowed = World.At(leader).Options.ClockDriftPpmMax;
+        Duration span = Duration.FromTimeSpan(TallyServices.LongAlarm);
+        Duration bound = (span * (1_000_000 + allowed) / (1_000_000 - drift)) + _slack;
+        bool isWoken = Await(() => !Leads() || ServicesOf(leader).Alarm != alarm, bound);
+        if (Leads())
+        {
+            Require(isWoken, $"the state machine of server {leader} is not woken within {bound.Rounded()} of a wish for {span}");
+        }
+
+        bool Leads() => World.Leader == leader && World.Status(leader).Term == term;
+    }
+}

@@ -1,0 +1,154 @@
+using RaftSim.Simulation.Checkers;
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Checks that no damage to a stopped server's folder goes unnoticed: the server refuses the folder, or it starts with
+/// everything that it had. The tool that inspects folders must agree. The damage is done to copies, so it needs no budget.
+/// </summary>
+internal sealed class DamageCheck(SimWorld world) : IChecker
+{
+    private const int Tries = 4;
+
+    // The heads of files decide most, so half of the flipped bits are among the first bytes.
+    private const int HeadBytes = 128;
+
+    /// <inheritdoc/>
+    public string Name => "damage-noticed";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>Damages copies of one folder of a world that is at rest.</summary>
+    public void Run()
+    {
+        Prng random = Draw.Of(world.Seed, Concern.Damage).Stream();
+        SimServer[] servers = [.. world.Servers.Where(static server => server is { IsUp: true, IsObserved: true })];
+        SimServer server = Pick(servers, random), other = Pick(servers, random);
+        if (server.Doom != PendingDiskLoss.None || !world.RunUntil(() => server.Disk.InFlight == 0, Duration.Seconds(1)))
+        {
+            return;
+        }
+
+        FolderContent whole = FolderContent.Of(server), foreign = FolderContent.Of(other);
+        for (int tries = 0; tries < Tries; tries++)
+        {
+            FolderContent damaged = whole.Copy();
+            if (Spoil(damaged.Files, foreign.Files, random) is { } damage && Judge(whole, damaged) is { } flaw)
+            {
+                world.Fail(Name, $"in a copy of the folder of server {server.Number}, {damage}: {flaw}");
+            }
+        }
+    }
+
+    /// <summary>Returns what is wrong with the way a damaged folder is treated; <see langword="null"/> for nothing.</summary>
+    internal string? Judge(FolderContent whole, FolderContent damaged)
+    {
+        HasJudged = true;
+        try
+        {
+            if (whole.Open(out string refusal) is not var (had, snapshot))
+            {
+                return $"even without that the folder is refused: {refusal}";
+            }
+
+            LogReading reading = damaged.Inspect();
+            if (damaged.Open(out refusal) is not var (has, kept))
+            {
+                if (refusal.Length == 0)
+                {
+                    return "the server neither starts nor says why";
+                }
+
+                return reading.Damage is null && reading.Id == whole.Inspect().Id
+                    ? $"the tool finds no damage, but {refusal}"
+                    : null;
+            }
+
+            if (reading.Damage is { } found)
+            {
+                return $"the server starts, but the tool finds that {found}";
+            }
+
+            if (!Keeps(has, had) || (kept.Count > 0 && !kept.SequenceEqual(snapshot) && !FallsBack(whole, damaged, reading)))
+            {
+                return "the server starts without all that it had";
+            }
+
+            return Keeps(reading.State, had) ? null : "the tool shows another log than the server has";
+        }
+        catch (Exception exception) when (exception is not OperationCanceledException)
+        {
+            return $"reading threw {exception}";
+        }
+    }
+
+    // A log may lose its beginning, because the snapshot covers that.
+    private static bool Keeps(RecoveredState has, RecoveredState had) =>
+        (has.Cluster, has.HardState) == (had.Cluster, had.HardState)
+        && has.LogStart.Index + (ulong)has.Entries.Count == had.LogStart.Index + (ulong)had.Entries.Count
+        && has.Entries.Reverse().Zip(had.Entries.Reverse()).All(static pair =>
+            (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
+            && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
+
+    // A folder has two snapshots until the previous one is deleted. That one will do if the log leads from it to the newer one.
+    private static bool FallsBack(FolderContent whole, FolderContent damaged, LogReading reading) =>
+        reading.Snapshot is { } previous && whole.Inspect().Snapshot is { } newer
+        && whole.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(damaged.Files[previous.File])
+        && reading.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last);
+
+    // Returns the length of a segment up to the last frame, if that proves all batches to be synced.
+    private static int ProvenLength(ReadOnlySpan<byte> segment)
+    {
+        _ = LogFormat.ReadSegmentHeader(segment, out SegmentHeader head);
+        uint salt = LogFormat.SaltOf(head.Disk, head.Number);
+        (int at, int proven, ulong batch) = (LogFormat.SegmentHeaderBytes, LogFormat.SegmentHeaderBytes, 0);
+        while (at + LogFormat.FrameHeaderBytes <= segment.Length
+            && LogFormat.TryReadFrameHeader(segment[at..], salt, at, out FrameHeader frame) && frame.Kind != FrameKind.Continued)
+        {
+            batch = frame.Kind == FrameKind.Batch ? frame.Ordinal : batch;
+            proven = frame.SyncedThrough >= batch ? at : LogFormat.SegmentHeaderBytes;
+            at += LogFormat.FrameBytes(frame.BodyLength);
+        }
+
+        return proven;
+    }
+
+    // Returns what was done; null for nothing. The end of the last segment is left alone, because damage there may look like
+    // a torn write. A folder that loses its only file looks like a new one.
+    private static string? Spoil(SortedDictionary<FileId, byte[]> files, SortedDictionary<FileId, byte[]> foreign, Prng random)
+    {
+        FileId[] names = [.. files.Keys.Where(IsFinished)];
+        FileId name = Pick(names, random);
+        byte[] bytes = files[name];
+        bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
+        int exposed = isLast ? ProvenLength(bytes) : bytes.Length;
+        int span = Math.Min(random.Below(2) == 0 ? HeadBytes : exposed, bytes.Length);
+        int at = (int)random.Below((ulong)span);
+        switch (random.Below(5))
+        {
+            case 0 when names.Length > 1:
+                files.Remove(name);
+                return $"{name} is deleted";
+            case 1:
+                files[name] = bytes[..at];
+                return $"{name} is cut off after {at} bytes";
+            case 2 when Pick(names, random) is var source && source != name:
+                files[name] = files[source];
+                return $"{name} is overwritten by {source}";
+            case 3 when foreign.Keys.Where(IsFinished).ToArray() is [_, ..] others:
+                FileId stranger = others.Contains(name) ? name : Pick(others, random);
+                files[stranger] = foreign[stranger];
+                return $"{stranger} comes from another folder";
+            default:
+                files[name] = [.. bytes];
+                files[name][at] ^= (byte)(1 << (int)random.Below(8));
+                return $"a bit of {name} is flipped at offset {at}";
+        }
+    }
+
+    private static bool IsFinished(FileId file) => !file.Name.EndsWith(".tmp", StringComparison.Ordinal);
+
+    private static T Pick<T>(T[] some, Prng random) => some[(int)random.Below((ulong)some.Length)];
+}

@@ -1,0 +1,94 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Makes the states of one or two servers differ, in a busy or an idle cluster. Within a minute, exactly the servers without a
+/// majority of the voters on their side must be reported, by the leader and by each of them. The reports must end when the states
+/// are equal again.
+/// </summary>
+internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
+{
+    private static readonly Duration _bound = Duration.Seconds(60);
+
+    // The servers that have last reported that their state differs.
+    private readonly SortedSet<int> _warning = [];
+
+    /// <inheritdoc/>
+    public override string Name => "checksums";
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        if (raised.Code is { Action: EventAction.CompareState, Reason: ReasonCode.StateDiffers })
+        {
+            _warning.Add(server);
+        }
+        else if (raised.Code.Action == EventAction.CompareState && !_warning.Remove(server))
+        {
+            throw new ViolationException(Name, $"server {server} withdraws a report that it has not made: {raised.Text}");
+        }
+    }
+
+    protected override void Run(int leader)
+    {
+        for (ulong flaws = 1 + random.Below(2); flaws > 0; flaws--)
+        {
+            int server = Members[random.Below((ulong)Members.Length)];
+            World.Checkers.Checksums!.Plant(server);
+            ServicesOf(server).Flaw = 1 + random.Below(2);
+        }
+
+        bool isBusy = random.Chance(1, 2);
+        Write(leader);
+        RequireReports(isBusy, "some states began to differ");
+
+        // Answers that have differed stay in the checksum until the state is replaced.
+        if (ServicesOf(leader).Has(TallyFeatures.Checksum))
+        {
+            Array.ForEach(Members, server => ServicesOf(server).Flaw = 0);
+            RequireReports(isBusy, "the states became equal again");
+        }
+    }
+
+    private void RequireReports(bool isBusy, string since)
+    {
+        Duration end = World.Now + _bound;
+        while (Members.Select(Misjudged).FirstOrDefault(static why => why is not null) is { } why)
+        {
+            Require(World.Now < end, $"{_bound} after {since}, {why}");
+            if (isBusy)
+            {
+                World.Request(Members[0], NewCommand());
+            }
+
+            World.RunFor(Duration.Milliseconds(500));
+        }
+    }
+
+    private string? Misjudged(int server)
+    {
+        if (World.Leader is not int leader || World.Node(leader).AutopilotState?.Find(World.Status(server).Self) is not { } seen)
+        {
+            return $"no leader has judged server {server}";
+        }
+
+        ulong[] votes =
+        [
+            .. Members.Where(one => World.Status(leader).Configuration.IsVoter(World.Status(one).Self))
+                .Select(one => ServicesOf(one).Flaw),
+        ];
+        bool differs = !HasMajority(ServicesOf(server).Flaw);
+        bool isTie = !Array.Exists(votes, HasMajority);
+        Divergence found = seen.Stats.Divergence;
+        return (found.At > LogIndex.Zero, found.IsTie, _warning.Contains(server)) == (differs, isTie, differs)
+            && !(differs && seen.Health.Healthy)
+                ? null
+                : $"server {server} {(differs ? "differs" : "is right")} and {(isTie ? "no" : "a")} state has a majority, but "
+                    + $"its leader finds {found}, and it {(_warning.Contains(server) ? "warns" : "does not warn")}";
+
+        bool HasMajority(ulong flaw) => votes.Count(vote => vote == flaw) >= Rulebook.Majority(votes.Length);
+    }
+}

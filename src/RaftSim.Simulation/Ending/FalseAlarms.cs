@@ -1,0 +1,66 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Checks that a change of leadership in a calm and healthy cluster raises no alarm: the first state of the new
+/// leader's autopilot must be healthy, too.
+/// </summary>
+/// <param name="world">The world; its faults must have ended.</param>
+internal sealed class FalseAlarms(SimWorld world)
+{
+    public const string Name = "false-alarms";
+
+    // The contact threshold must be at least this many heartbeat intervals. With a lower one, a healthy server may seem
+    // late.
+    private const int UsualContacts = 3;
+
+    // With a lower limit, the first entries of a new leader may be enough to make a server seem behind.
+    private const ulong UsualTrail = 100;
+    private static readonly Duration _bound = Duration.Seconds(10);
+
+    /// <summary>Whether leadership was moved in a healthy cluster.</summary>
+    public bool HasJudged { get; private set; }
+
+    /// <summary>Moves leadership, and runs the world until the new leader's autopilot has a state.</summary>
+    public void Check()
+    {
+        if (world.ServerCount == 1 || !world.RunUntil(IsHealthy, _bound))
+        {
+            return;
+        }
+
+        int old = world.Leader!.Value;
+        Term term = world.Status(old).Term;
+
+        // The first entry reaches one server a little later than autopilot's first question.
+        Verdict late = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
+        Func<int, int, Envelope, Verdict>? rule = world.Network.Rule;
+        world.Network.Rule ??= (_, to, envelope) =>
+            to == old && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Append }
+                ? late
+                : Verdict.Keep;
+        SimRequest transfer = world.Request(old, new TransferLeadershipRequest(null, null));
+        AutopilotState? first = null;
+        bool isMoved = world.RunUntil(() => transfer.Reply is ErrorReply || (first = FirstAfter(term)) is not null, _bound);
+        world.Network.Rule = rule;
+        if (isMoved && first is not null)
+        {
+            HasJudged = true;
+            if (!first.Healthy)
+            {
+                world.Fail(Name, $"leadership moved from server {old} to server {world.Leader} in a healthy cluster, and the "
+                    + $"first state of the new leader is unhealthy: {Liveness.Describe(world)}");
+            }
+        }
+    }
+
+    private bool IsHealthy() => world.Leader is int leader && world.Node(leader).AutopilotState is { Healthy: true }
+        && world.Node(leader).State.Autopilot is { MaxTrailingLogs: >= UsualTrail } settings
+        && settings.LastContactThreshold >= world.Servers[leader].Options.HeartbeatInterval * UsualContacts;
+
+    private AutopilotState? FirstAfter(Term term) =>
+        world.Leader is int leader && world.Status(leader).Term > term ? world.Node(leader).AutopilotState : null;
+}

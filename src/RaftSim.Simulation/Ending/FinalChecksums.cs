@@ -1,0 +1,91 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>Requires equal checksums after the faults, or that a state which was made to differ is reported in time.</summary>
+internal sealed class FinalChecksums(SimWorld world) : IChecker
+{
+    private static readonly Duration _bound = Duration.Seconds(60);
+
+    /// <inheritdoc/>
+    public string Name => "checksums";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; }
+
+    /// <summary>Judges the states, when the servers have applied everything.</summary>
+    public void Run()
+    {
+        if (!world.Checkers.Checksums!.IsPlanted)
+        {
+            RequireSameChecksums();
+            return;
+        }
+
+        HasJudged = true;
+        if (!world.RunUntil(() => Misjudged() is null, _bound))
+        {
+            world.Fail(Name, $"{_bound} after the faults, {Misjudged()}");
+        }
+    }
+
+    private static string StateOf(SimServer server)
+    {
+        using ISnapshotSource source = server.Apply!.Machine.Capture()!;
+        byte[] bytes = new byte[4_096];
+        return Convert.ToHexString(bytes, 0, source.Read(bytes));
+    }
+
+    private void RequireSameChecksums()
+    {
+        SortedDictionary<(LogIndex Index, int Version), (int Server, ulong Sum)> seen = [];
+        foreach (SimServer server in world.Servers)
+        {
+            if (server.Apply is not { } stage || (world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew)
+                || stage.Machine.GetStateChecksum() is not { } sum)
+            {
+                continue;
+            }
+
+            (LogIndex, int) place = (stage.LastApplied, stage.Machine.CodeVersion);
+            if (!seen.TryAdd(place, (server.Number, sum)))
+            {
+                HasJudged = true;
+                if (seen[place].Sum != sum)
+                {
+                    world.Fail(Name, $"servers {seen[place].Server} and {server.Number} have different checksums at index "
+                        + $"{stage.LastApplied}: their states differ, or the checksum depends on more than the state");
+                }
+            }
+        }
+    }
+
+    // Compares the leader's findings with the states themselves, which must be small, and the same bytes if they are equal.
+    private string? Misjudged()
+    {
+        if (world.Leader is not int leader || world.Node(leader).AutopilotState is not { } state)
+        {
+            return "no leader has judged the servers";
+        }
+
+        (AutopilotServerState Seen, string State)[] members =
+        [
+            .. world.Servers.Where(server => server.Apply is not null && state.Find(server.Status.Self) is not null)
+                .Select(server => (state.Find(server.Status.Self)!, StateOf(server))),
+        ];
+        int majority = Rulebook.Majority(state.Voters.Count);
+        foreach ((AutopilotServerState seen, string own) in members)
+        {
+            bool isWrong = members.Count(other => Rulebook.Votes(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
+                < majority;
+            if (isWrong != seen.Stats.Divergence.At > LogIndex.Zero || (isWrong && seen.Health.Healthy))
+            {
+                return isWrong ? $"{seen.Server.Name} differs, and is not reported" : $"{seen.Server.Name} is still reported";
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,333 @@
+using System.Text;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Checks that a world recovers after its faults. Within bounds of virtual time there must be a leader, every server
+/// must accept a command and get it committed, every request must be answered, and every server must have the whole log.
+/// Every server must be a voter in the configurations of all servers, and alive in the leader's view. With zones, read
+/// replicas or several versions, the voters must be those that the autopilot's policy wants.
+/// </summary>
+/// <param name="world">The world; its faults must have ended.</param>
+internal sealed class Liveness(SimWorld world)
+{
+    // Ten times the longest election timeout, because votes may split repeatedly.
+    private readonly Duration _leaderBound = Duration.Seconds(20) * SlownessOf(world);
+    private readonly Duration _probeBound = Duration.Seconds(30) * SlownessOf(world);
+
+    private readonly Duration _backlogBound = Duration.Seconds(300) * SlownessOf(world);
+
+    // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
+    // of autopilot each.
+    private readonly Duration _membershipBound = (Duration.Seconds(180) * SlownessOf(world)) + StabilizationOf(world);
+
+    // The next announcement and the next health reports take a few seconds.
+    private readonly Duration _hearingBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _catchUpBound = Duration.Seconds(60) * SlownessOf(world);
+    private readonly Duration _answerBound = Duration.Seconds(30) * SlownessOf(world);
+
+    private readonly QuietVotes _quiet = new(world);
+    private readonly FalseAlarms _alarms = new(world);
+
+    private const int RestTries = 3;
+
+    // The index of the first request that may still be open.
+    private int _over;
+
+    private static readonly Duration _askEvery = Duration.Milliseconds(1);
+
+    public const string Name = "liveness";
+
+    /// <summary>Whether there was an upgrade that had to complete.</summary>
+    public bool HasJudgedUpgrade { get; private set; }
+
+    /// <summary>Whether leadership has moved in a healthy cluster.</summary>
+    public bool HasJudgedAlarms => _alarms.HasJudged;
+
+    /// <summary>Whether there were zones.</summary>
+    public bool HasJudgedZones => _quiet.HasJudgedZones;
+
+    /// <summary>Runs the world until every condition has held. Fails the world when one does not hold in time.</summary>
+    public void Check()
+    {
+        Require(HasLeader, _leaderBound, "no leader has committed an entry of its term");
+        foreach (int server in Servers)
+        {
+            Probe(server);
+        }
+
+        // An open request may be a removal, which would change the votes that are checked next.
+        RequireAnswers();
+        if (!world.Has(Profile.Checked))
+        {
+            return;
+        }
+
+        RequireVotes("not every server has exactly the expected servers as voters");
+        Require(AllHeard, _hearingBound, "the leader does not consider every server alive");
+        RequireUpgradeSaid();
+        Require(AllCaughtUp, _catchUpBound, "not every server has all committed entries");
+        RequireRest();
+        _alarms.Check();
+        Transfer();
+        RequireAnswers();
+        if (world.Membership.IsShaped)
+        {
+            RequireVotes("the voters changed after a leadership transfer");
+        }
+    }
+
+    private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsHere);
+
+    // The bounds are for the default timeouts, and a scenario may set longer ones.
+    private static long SlownessOf(SimWorld world) => world.Course.Stage?.Scenario.Cluster.Timing.Slowness ?? 1;
+
+    private static Duration StabilizationOf(SimWorld world) =>
+        world.Course.Stage?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
+
+    private void RequireVotes(string what)
+    {
+        if (Await(AllVote, _membershipBound))
+        {
+            return;
+        }
+
+        (string name, string why) = world.Membership.IsShaped ? _quiet.WhyNot() : ("", "");
+        world.Fail(
+            name.Length > 0 ? name : Name,
+            $"{_membershipBound.Rounded()} after all faults ended, {(why.Length > 0 ? why : what)}: {Describe(world)}");
+    }
+
+    private void RequireUpgradeSaid()
+    {
+        if (!Await(() => _quiet.WhyNotSaid().Length == 0, _hearingBound))
+        {
+            world.Fail(DueChange.Upgrade,
+                $"{_hearingBound.Rounded()} after all faults ended, {_quiet.WhyNotSaid()}: {Describe(world)}");
+        }
+
+        HasJudgedUpgrade = world.Versions.IsUpgraded || world.Options.Newcomers > 0;
+    }
+
+    // Requires that correct votes do not change again: the policy must not oscillate. Only a delayed request for a
+    // removal may interfere, so there are several tries.
+    private void RequireRest()
+    {
+        for (int tries = 0; world.Membership.IsShaped && tries < RestTries; tries++)
+        {
+            world.RunFor(world.Servers[0].Options.AutopilotReconcileInterval * 2);
+            if (AllVote())
+            {
+                return;
+            }
+
+            RequireVotes("the set of voters does not stay correct");
+        }
+
+        if (world.Membership.IsShaped)
+        {
+            world.Fail(Name,
+                $"the set of voters became correct {RestTries} times, but changed again each time: {Describe(world)}");
+        }
+    }
+
+    // Requires that leadership moves to the requested server in one election while the leader is overloaded. Repeated
+    // requests for a transfer must do no harm. A delayed removal may interfere; the removed server must then join again
+    // and get its vote back.
+    private void Transfer()
+    {
+        if (world.ServerCount == 1 || (world.Leader is int only && world.Status(only).Configuration.VoterCount == 1))
+        {
+            return;
+        }
+
+        LoadedTransfer transfer = new(world);
+        while (!world.RunUntil(() => transfer.IsMoved() || (transfer.IsRefused && !AllVote()), _leaderBound)
+            || !transfer.IsMoved())
+        {
+            if (AllVote())
+            {
+                world.Fail(Name, $"leadership did not move in one election within {_leaderBound.Rounded()}: {transfer.Reply}");
+            }
+
+            Require(AllVote, _membershipBound, "after a late removal not every server votes again");
+        }
+    }
+
+    private void Probe(int server)
+    {
+        SimRequest? probe = null;
+        bool isThrough = Await(
+            () =>
+            {
+                // The server may still fail because of an earlier fault, and restart. Then it is asked again.
+                if (world.IsUp(server) && probe is not { IsOver: false } && probe?.Reply is not CommandReply)
+                {
+                    probe = world.Call(server, new ProposeRequest(Encoding.UTF8.GetBytes($"probe {world.Requests.Count}")));
+                }
+
+                return probe?.Reply is CommandReply;
+            },
+            _probeBound);
+        if (!isThrough)
+        {
+            world.Fail(Name, $"no command succeeded through server {server} within {_probeBound.Rounded()}: {probe?.Reply}");
+        }
+    }
+
+    private void Require(Func<bool> condition, Duration bound, string what)
+    {
+        if (!Await(condition, bound))
+        {
+            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {what}: {Describe(world)}");
+        }
+    }
+
+    // Extends the bound while logs grow, because the cluster first works off the backlog of the faults, perhaps slowly.
+    // A second, longer bound limits the whole wait.
+    private bool Await(Func<bool> condition, Duration bound)
+    {
+        Duration next = world.Now;
+        Duration end = world.Now + _backlogBound;
+        ulong before;
+        do
+        {
+            before = Progress();
+            if (world.RunUntil(IsSo, bound))
+            {
+                return true;
+            }
+        }
+        while (Progress() > before && world.Now < end);
+
+        return false;
+
+        // With hundreds of servers, evaluating the condition after each event would take longer than the events themselves.
+        bool IsSo()
+        {
+            if (world.Now < next)
+            {
+                return false;
+            }
+
+            next = world.Now + _askEvery;
+            world.Addresses.MendLists();
+            return condition();
+        }
+    }
+
+    private ulong Progress()
+    {
+        ulong progress = world.Committed.Value;
+        for (int server = 0; server < world.ServerCount; server++)
+        {
+            progress += world.Status(server).DurableIndex.Value;
+        }
+
+        return progress;
+    }
+
+    private bool HasLeader() => world.Leader is int leader && world.Status(leader).HasCommittedThisTerm;
+
+    // Returns whether all servers are voters in the configuration of every server, not just in the leader's.
+    private bool AllVote()
+    {
+        if (world.Membership.IsShaped)
+        {
+            return _quiet.IsSo();
+        }
+
+        // The leader's configuration is checked first, because that is fast and usually enough to return false.
+        if (world.Leader is not int leader || world.Status(leader).Configuration.VoterCount != world.ServerCount)
+        {
+            return false;
+        }
+
+        ConfiguredServer[] all =
+        [
+            .. Enumerable.Range(0, world.ServerCount).Select(server => new ConfiguredServer(
+                world.Status(server).Self, world.AddressOf(server), world.DiskOf(server), Suffrage.Voter, LogIndex.Zero)),
+        ];
+        for (int server = 0; server < world.ServerCount; server++)
+        {
+            if (!world.IsUp(server) || !Lists(world.Status(server).Configuration, all))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Returns whether a configuration contains exactly these servers, with the same addresses, disks and votes.
+    /// </summary>
+    internal static bool Lists(Configuration configuration, ReadOnlySpan<ConfiguredServer> servers)
+    {
+        foreach (ConfiguredServer server in servers)
+        {
+            if (!configuration.TryFind(server.Id, out ConfiguredServer listed)
+                || (listed.Address, listed.Disk, listed.Suffrage) != (server.Address, server.Disk, server.Suffrage))
+            {
+                return false;
+            }
+        }
+
+        return configuration.Servers.Length == servers.Length;
+    }
+
+    // Returns whether the autopilot state of the leader contains exactly the servers of the world, all alive.
+    private bool AllHeard() => world.Leader is int leader
+        && world.Node(leader).AutopilotState is { } state
+        && state.Servers.Count == Servers.Count()
+        && state.Servers.All(server => server.Server.NodeStatus == NodeStatus.Alive);
+
+    private bool AllCaughtUp()
+    {
+        foreach (int server in Servers)
+        {
+            if (world.Status(server).Commit != world.Committed)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    // If one of the last two steps of a restore is lost, its server replies only when the leader drops the restore, after 30 s.
+    private void RequireAnswers()
+    {
+        bool isRestoring = world.Requests.Skip(_over).Any(static request => request is
+            { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit } });
+        Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no answer");
+    }
+
+    private bool AllAnswered()
+    {
+        while (_over < world.Requests.Count && world.Requests[_over] is { IsOver: true } or { Request: WaitRequest })
+        {
+            _over++;
+        }
+
+        return _over == world.Requests.Count;
+    }
+
+    /// <summary>Describes the Raft status of every server.</summary>
+    internal static string Describe(SimWorld world)
+    {
+        List<string> servers = [];
+        for (int server = 0; server < world.ServerCount; server++)
+        {
+            RaftStatus status = world.Status(server);
+            servers.Add($"s{server} {status.Role} term {status.Term} log {status.LastIndex}@{status.LastTerm} committed "
+                + $"{status.Commit}, {status.Configuration.VoterCount} voters of {status.Configuration.Servers.Length} servers");
+        }
+
+        return string.Join("; ", servers);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Buffers;
+using System.Text;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Requires that an operator can write and read records, and save and restore the state, once the cluster has recovered. During
+/// faults a leader has reasons to refuse these that no checker can see, such as a server whose version it has not heard yet.
+/// </summary>
+internal sealed class OperatorsServed(SimWorld world)
+{
+    private const int TriesMax = 30;
+    private const int ServedPart = 1;
+
+    private static readonly Duration _pause = Duration.Seconds(1);
+    private static readonly Duration _patience = Duration.Seconds(60);
+    private static readonly Duration _shortOfLimit = Duration.Seconds(20);
+
+    private SimRequest? _last;
+
+    /// <summary>Tries it through one server after the other, in a world whose operators have used any of this.</summary>
+    public void Require()
+    {
+        if (!world.Requests.Any(static asked => asked.Request is WriteRecordsRequest or SaveSnapshotRequest))
+        {
+            return;
+        }
+
+        Draw draw = Draw.Of(world.Seed, Concern.Swarm).At((int)FaultKind.Restore).At(ServedPart);
+        int first = draw.Below(ServedKey.Server, world.ServerCount);
+        if (draw.PerMille(ServedKey.Dawdles, 60))
+        {
+            Dawdle(first);
+        }
+
+        for (int tries = 1; !TryAll((first + tries) % world.ServerCount); tries++)
+        {
+            if (tries == TriesMax)
+            {
+                world.Fail("liveness", $"after the faults, an operator has failed {tries} times, last with "
+                    + $"{_last?.Request.GetType().Name} at server {_last?.Server}: {_last?.Reply}");
+            }
+
+            world.RunFor(_pause);
+        }
+    }
+
+    // Faults seldom spare a leader long enough for RestoreAnswers to see when it drops a restore. That checker looks only when
+    // something has changed, which the writes provide.
+    private void Dawdle(int server)
+    {
+        if (Begin(server) is { } restore)
+        {
+            world.RunFor(_shortOfLimit);
+            Step(server, new(RestoreVerb.Write, restore));
+            Write(server);
+            world.RunFor(_shortOfLimit * 2);
+            Write(server);
+        }
+    }
+
+    // The first restore replaces any that an operator has left open, which would prevent the save of a state on disk.
+    private bool TryAll(int server) =>
+        Write(server) && Ask(server, new GetRecordsRequest("")) is RecordsReply
+        && Begin(server) is { } first && Step(server, new(RestoreVerb.Abandon, first))
+        && Save(server) is { } state && Begin(server) is { } restore
+        && Step(server, new(RestoreVerb.Write, restore), state)
+        && Step(server, new(RestoreVerb.Verify, restore, 1))
+        && Step(server, new(RestoreVerb.Commit, restore, 1));
+
+    private bool Write(int server) =>
+        Ask(server, new WriteRecordsRequest([new(ClusterRecord.FirstToken, ReadOnlyMemory<byte>.Empty)])) is WriteRecordsReply;
+
+    private byte[]? Save(int server)
+    {
+        ArrayBufferWriter<byte> state = new();
+        SaveSnapshotRequest request = new(Stale: false);
+        while (Ask(server, request) is SavedPartReply part)
+        {
+            state.Write(part.Content.Span);
+            if (part.IsLast)
+            {
+                return state.WrittenSpan.ToArray();
+            }
+
+            request = new(Stale: false, part.Save, part.Part + 1);
+        }
+
+        return null;
+    }
+
+    private LogIndex? Begin(int server) => (Ask(
+        server, new RestoreSnapshotRequest(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(nameof(TallyMachine))))
+        as CommandReply)?.Index;
+
+    private bool Step(int server, RestoreStep step, byte[]? payload = null) =>
+        Ask(server, new RestoreSnapshotRequest(step, payload)) is CommandReply;
+
+    private ServerReply? Ask(int server, ServerRequest request)
+    {
+        if (!world.IsUp(server))
+        {
+            return null;
+        }
+
+        SimRequest asked = _last = world.Request(server, request);
+        world.RunUntil(() => asked.IsOver, _patience);
+        return asked.Reply;
+    }
+
+    // The keys of the last operator of a world.
+    private static class ServedKey
+    {
+        public const ushort Server = 1;
+        public const ushort Dawdles = 2;
+    }
+}

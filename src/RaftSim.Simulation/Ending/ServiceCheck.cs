@@ -1,0 +1,106 @@
+using System.Text;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Tries out a service of a <see cref="TallyMachine"/> at the end of a run, where no fault excuses a wrong or late outcome.
+/// The servers still have the logs, snapshots and memberships that the faults have left.
+/// </summary>
+internal abstract class ServiceCheck(SimWorld world) : IChecker
+{
+    // Some checks cost much memory or time for each server.
+    private const int ServersMax = 15;
+
+    // A server that autopilot removes while it restarts needs several rounds to return.
+    private static readonly Duration _bound = Duration.Seconds(180);
+
+    /// <inheritdoc/>
+    public abstract string Name { get; }
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; }
+
+    protected static Duration Step => Duration.Milliseconds(100);
+
+    protected SimWorld World => world;
+
+    /// <summary>The servers that belong to the cluster.</summary>
+    protected int[] Members { get; private set; } = [];
+
+    /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong outcome.</summary>
+    public void Run()
+    {
+        // A disk with hidden damage is lost when its server stops.
+        Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsHere)];
+        if (Members.Length <= ServersMax && Array.TrueForAll(Members, server => world.At(server).Doom == PendingDiskLoss.None)
+            && Await(IsCalm, Step * 50))
+        {
+            HasJudged = true;
+            Run(world.Leader!.Value);
+        }
+    }
+
+    protected abstract void Run(int leader);
+
+    protected bool IsCalm() => world.Leader is int leader
+        && world.Status(leader) is { HasCommittedThisTerm: true, TransferTarget.IsNone: true } status
+        && status.Configuration.Servers.Length == Members.Length
+        && Array.TrueForAll(Members, server => world.At(server).IsObserved && world.Status(server).Leader == status.Self
+            && status.Configuration.Contains(world.Status(server).Self)
+            && world.Node(server).Raft!.Status.Applied == status.LastIndex);
+
+    protected TallyServices ServicesOf(int server) => TallyServices.Of(world.StateMachine(server))!;
+
+    /// <summary>Returns a command that no caller has sent before.</summary>
+    protected ProposeRequest NewCommand() => new(Encoding.UTF8.GetBytes($"check {world.Requests.Count}"));
+
+    /// <summary>Sends a command through a server until it succeeds.</summary>
+    protected CommandReply Write(int server, ReadOnlyMemory<byte>? command = null) => (CommandReply)Repeat(
+        server, () => command is { } given ? new ProposeRequest(given) : NewCommand(), static reply => reply is CommandReply);
+
+    /// <summary>Asks a server until it gives the awaited reply, and returns that.</summary>
+    protected ServerReply Repeat(int server, Func<ServerRequest> make, Func<ServerReply?, bool> isAwaited)
+    {
+        SimRequest? asked = null;
+        for (Duration end = world.Now + _bound; world.Now < end; world.RunFor(Step))
+        {
+            world.Addresses.MendLists();
+            if (world.IsUp(server))
+            {
+                asked = world.Request(server, make());
+                if (world.RunUntil(() => asked.IsOver, _bound) && isAwaited(asked.Reply))
+                {
+                    return asked.Reply!;
+                }
+            }
+        }
+
+        world.Fail(Name, $"for {_bound} without faults, server {server} gives no right reply to {asked?.Request}; the last one "
+            + $"was {asked?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
+        return null!;
+    }
+
+    /// <summary>Looks at the world after every <see cref="Step"/>, and returns whether the condition has come true.</summary>
+    protected bool Await(Func<bool> condition, Duration bound)
+    {
+        for (Duration end = world.Now + bound; !condition(); world.RunFor(Step))
+        {
+            if (world.Now >= end)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    protected void Require(bool isSo, string otherwise)
+    {
+        if (!isSo)
+        {
+            world.Fail(Name, otherwise);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Sends commands that stop every server, while the world restarts each one with the setting that its error names. Nothing may be
+/// skipped while a member is down. Then every server must serve again, also after a start without the setting, and a session must
+/// learn of the skip. A mistyped setting must cause a warning and nothing else.
+/// </summary>
+internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
+{
+    private int? _absent;
+    private int? _warned;
+
+    /// <inheritdoc/>
+    public override string Name => SameSkips.Name;
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        _warned = raised.Code is { Action: EventAction.Start, Phase: EventPhase.Refused } ? server : _warned;
+        if (raised.Code.Reason == ReasonCode.CommandSkipped && _absent is int absent
+            && World.Status(server).Configuration.Contains(World.Status(absent).Self))
+        {
+            throw new ViolationException(Name, $"server {server} skips a command, although the member {absent} has not agreed");
+        }
+    }
+
+    protected override void Run(int leader)
+    {
+        if (random.Chance(1, 3))
+        {
+            Mistype(Any());
+        }
+
+        ProposeRequest fatal = new(TallyServices.FatalCommand);
+        SessionReply session = (SessionReply)Repeat(
+            Any(), static () => new OpenSessionRequest(Duration.Seconds(3_600)), static reply => reply is SessionReply);
+        if (random.Chance(1, 2) && Await(IsCalm, Step * 20))
+        {
+            StopWithout(Any(), fatal);
+        }
+
+        Repeat(
+            Any(),
+            () => fatal with { Session = new SessionNumber(session.Session, 1, 1) },
+            static reply => reply is ErrorReply { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandSkipped });
+        Array.ForEach(Members, server => Write(server));
+
+        int restarted = Any();
+        World.Kill(restarted);
+        World.Restart(restarted);
+        Write(restarted);
+        Await(IsCalm, Step * 100);
+    }
+
+    private int Any() => Members[random.Below((ulong)Members.Length)];
+
+    // The index has been applied, or lies beyond the log.
+    private void Mistype(int server)
+    {
+        World.Kill(server);
+        string setting = World.At(server).SkipCommands = random.Chance(1, 2) ? "1-00000000" : "999999999-00000000";
+        _warned = null;
+        World.Restart(server);
+        Write(server);
+        Require(Await(() => _warned == server, Step * 20), $"server {server} does not warn that {setting} has no effect");
+    }
+
+    // Queries arrive meanwhile, and must keep their place among the entries that wait.
+    private void StopWithout(int absent, ProposeRequest fatal)
+    {
+        _absent = absent;
+        World.Kill(absent);
+        int[] others = [.. Members.Where(server => server != absent)];
+        foreach (int server in others.Take(1))
+        {
+            World.Request(server, fatal);
+        }
+
+        for (int round = 0; round < 6; round++)
+        {
+            World.RunFor(World.At(absent).Options.ElectionTimeout);
+            foreach (int server in others.Where(World.IsUp))
+            {
+                World.Request(server, new QueryRequest(NewCommand().Payload, Stale: random.Chance(1, 2)));
+            }
+        }
+
+        _absent = null;
+        World.Restart(absent);
+    }
+}

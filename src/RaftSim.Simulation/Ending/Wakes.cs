@@ -1,0 +1,29 @@
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>Checks, after the faults, that a state machine that waits for a time is woken without any caller.</summary>
+internal static class Wakes
+{
+    /// <summary>The name of the rule.</summary>
+    public const string Name = "wakes";
+
+    // A wish for a later time is not awaited.
+    private const long HorizonTicks = 30 * TimeSpan.TicksPerSecond;
+
+    private static readonly Duration _patience = Duration.Seconds(90);
+
+    /// <summary>Lets the world run until the leader's state machine has been woken, if it wants that soon.</summary>
+    public static void Require(SimWorld world)
+    {
+        if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due
+            || due.Ticks > world.Node(leader).State.Clock.ToTimeSpan().Ticks + HorizonTicks)
+        {
+            return;
+        }
+
+        if (!world.RunUntil(() => world.At(leader).Apply?.Machine.WakeAt != due, _patience))
+        {
+            world.Fail(Name, $"the state machine of server {leader} still wants to be woken at {due} after {_patience} without "
+                + "faults: either Wake was not called, or it did not move WakeAt on");
+        }
+    }
+}

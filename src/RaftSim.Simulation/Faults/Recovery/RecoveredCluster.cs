@@ -1,0 +1,178 @@
+using System.Text;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
+using RaftSim.Simulation.Folders;
+
+namespace RaftSim.Simulation.Recovery;
+
+/// <summary>
+/// Starts the survivors of a recovery in a world of their own. They must commit exactly the recovered log, take commands again,
+/// admit a lost server with an empty folder, and all reach the same state.
+/// </summary>
+/// <param name="origin">The world that the folders come from.</param>
+/// <param name="survivors">The folders, first the recovered one.</param>
+/// <param name="address">The address of the recovered server.</param>
+/// <param name="random">Decides everything.</param>
+internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> survivors, ServerAddress address, Prng random)
+{
+    private const int RoundsMax = 100;
+
+    private static readonly Duration _bound = Duration.Seconds(30);
+
+    private readonly SimWorld _world =
+        Fork(origin, random.NextUInt64(), [.. survivors.Select(static folder => folder.Entries)]);
+    private readonly List<int> _running = [.. survivors.Select(static folder => folder.Server.Number)];
+
+    /// <summary>Runs that world. Throws <see cref="ViolationException"/> for a broken promise.</summary>
+    public void Run()
+    {
+        string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
+        origin.Say($"copies of {copies} start in another world");
+        try
+        {
+            // Either every server lists all others, or the lost ones ask to join.
+            bool listsAll = address == origin.AddressOf(_running[0]) && random.Chance(1, 2);
+            Start(listsAll);
+            _running.ForEach(RequireCommand);
+            int[] lost = [.. Enumerable.Range(0, origin.ServerCount).Except(_running)];
+            if (lost.Length > 0 && random.Chance(1, 2))
+            {
+                Return(lost[random.Below((ulong)lost.Length)], listsAll);
+            }
+
+            RequireSameState();
+            _world.RequireLogs();
+        }
+        catch (SimulationFailedException)
+        {
+            throw new ViolationException(RecoveryRun.Name, $"in copies of {copies}, of which the first was recovered at index "
+                + $"{survivors[0].Last.Index}: {_world.Result.Violation!.Explanation}");
+        }
+
+        origin.Say("the recovered cluster has worked");
+        origin.Tracer.Include(_world);
+    }
+
+    private void Start(bool listsAll)
+    {
+        int[] all = [.. Enumerable.Range(0, origin.ServerCount)];
+        _world.Addresses.Move(all, [.. all.Select(server => server == _running[0] ? address : origin.AddressOf(server))]);
+        foreach (StoppedFolder folder in survivors)
+        {
+            SimServer server = _world.At(folder.Server.Number);
+            Configure(server, listsAll ? all : _running, join: []);
+            server.Disk.CopyFrom(folder.Disk, random);
+            if (folder.State is { } state)
+            {
+                TallyFolder files = new(() => _world.Now);
+                files.Write(state.Index, state.State, state.Checkpoint, Duration.Zero);
+                server.StateFolder = files;
+            }
+        }
+
+        _running.ForEach(_world.Restart);
+        Await(() => _world.At(_running[0]).IsObserved, "the recovered server does not start");
+        if (!_world.Status(_running[0]).Configuration.Servers.SequenceEqual(survivors[0].Configuration.Servers))
+        {
+            _world.Fail(RecoveryRun.Name, "the recovered server starts with another configuration");
+        }
+
+        if (random.Chance(1, 3))
+        {
+            _world.RunFor(Duration.Milliseconds(1L << (int)random.Below(12)));
+            _running.ForEach(server => _world.Crash(server));
+            _running.ForEach(_world.Restart);
+        }
+    }
+
+    private void Return(int server, bool listsAll)
+    {
+        Configure(_world.At(server), listsAll ? Enumerable.Range(0, origin.ServerCount) : [server], listsAll ? [] : [address]);
+        _world.Restart(server);
+        _running.Add(server);
+        RequireCommand(server);
+    }
+
+    private void Configure(SimServer server, IEnumerable<int> listed, ServerAddress[] join) =>
+        server.Options = origin.At(server.Number).Options with
+        {
+            Address = server.Options.Address,
+            Peers = [.. listed.Select(peer => new ListedPeer($"s{peer}", _world.AddressOf(peer)))],
+            Join = join,
+            WaitToJoin = false,
+        };
+
+    private void RequireCommand(int server)
+    {
+        SimRequest? asked = null;
+        Await(IsDone, $"no command succeeds through server {server}");
+
+        bool IsDone()
+        {
+            if (asked is null or { IsOver: true, Reply: not CommandReply } && !_world.Status(server).Leader.IsNone)
+            {
+                asked = _world.Propose(server, Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}"));
+            }
+
+            return asked?.Reply is CommandReply;
+        }
+    }
+
+    private void RequireSameState()
+    {
+        Await(() => _running.TrueForAll(server => _world.Status(server).Commit == _world.Committed), "a server lacks entries");
+        Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states differ");
+
+        ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.Ask(default).Result.GetValueOrDefault().Span;
+    }
+
+    // A long log may take its time on a slow link, so the bound begins again while logs or snapshots grow.
+    private void Await(Func<bool> condition, string otherwise)
+    {
+        for (int rounds = 0; rounds < RoundsMax; rounds++)
+        {
+            long operations = _running.Sum(_world.DiskOperations);
+            if (_world.RunUntil(condition, _bound))
+            {
+                return;
+            }
+
+            if (_running.Sum(_world.DiskOperations) == operations)
+            {
+                break;
+            }
+        }
+
+        _world.Fail(RecoveryRun.Name, $"{otherwise}: {Liveness.Describe(_world)}");
+    }
+
+    // Creates a world like another, without faults, whose servers are down and have empty disks. It checks only elections, and
+    // that no server commits anything but the first of the given logs, as far as that reaches.
+    private static SimWorld Fork(SimWorld origin, ulong seed, IReadOnlyList<List<LogEntry>> logs)
+    {
+        SimWorld fork = new(seed, origin.ServerCount, new SimOptions
+        {
+            Network = origin.Options.Network,
+            EncodesMessages = origin.Options.EncodesMessages,
+            StateMachine = origin.Versions.NewestMachine,
+            Profile = Profile.Story,
+        });
+        Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
+        (fork.Trace, fork.IsCancelled) = (origin.Trace, origin.IsCancelled);
+        ReplicaLog[] replicas = [.. logs.Select(_ => new ReplicaLog(fork.Observer.Prefixes))];
+        for (int i = 0; i < logs.Count; i++)
+        {
+            foreach (LogEntry entry in logs[i])
+            {
+                replicas[i].Append(entry);
+            }
+        }
+
+        RaftStatus committed = SimWorld.Unknown with { Commit = replicas[0].LastIndex };
+        fork.Checkers.History.Observe(
+            new(0, 0, default, SimWorld.Unknown, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
+        return fork;
+    }
+}

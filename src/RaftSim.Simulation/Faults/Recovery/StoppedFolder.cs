@@ -1,0 +1,134 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Folders;
+using RaftSim.Storage;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation.Recovery;
+
+/// <summary>A copy of a server's data folder, as a crash would leave it. Tools work on it without any time passing.</summary>
+internal sealed class StoppedFolder
+{
+    private readonly CommitHistory _history;
+    private readonly Prng _random;
+    private ulong _wake;
+
+    /// <summary>Copies the folder of a server, up or down, and reads it.</summary>
+    public StoppedFolder(SimServer server, CommitHistory history, Prng random)
+    {
+        (Server, _history, _random) = (server, history, random);
+        Disk = new SimDisk(random, new SimDiskOptions(), (wake, _) => _wake = wake);
+        Disk.CopyFrom(server.Disk, random);
+        State = (server.StateFolder?.Copy(random) as TallyFolder)?.Last;
+        Read();
+    }
+
+    /// <summary>The server that has the original.</summary>
+    public SimServer Server { get; }
+
+    public SimDisk Disk { get; }
+
+    /// <summary>The state that the state machine keeps on disk; <see langword="null"/> for none.</summary>
+    public TallyFolder.Transaction? State { get; }
+
+    public LogReading Reading { get; private set; } = null!;
+
+    /// <summary>The log from its first index on. Committed entries take the place of the snapshot.</summary>
+    public List<LogEntry> Entries { get; private set; } = [];
+
+    /// <summary>The latest configuration among <see cref="Entries"/>.</summary>
+    public Configuration Configuration { get; private set; } = Configuration.Empty;
+
+    public LogIndex ConfigurationIndex { get; private set; }
+
+    /// <summary>Whether the log does not continue the snapshot, so that none of its entries counts.</summary>
+    public bool IsReplaced { get; private set; }
+
+    public LogPosition Last => Entries.Count == 0 ? default : new(Entries[^1].Index, Entries[^1].Term);
+
+    private LogPosition Snapshot => Reading.Snapshot?.Snapshot.Last ?? default;
+
+    /// <summary>Returns whether the log has all entries that the snapshot and the state on disk of a folder include.</summary>
+    public bool Covers(StoppedFolder folder) => Has(folder.Snapshot)
+        && (folder.State is null || Has(StateCheckpoint.TryDecode(folder.State.Checkpoint, out _, out _)!.Last));
+
+    /// <summary>Returns whether a member of a configuration is the server with this folder.</summary>
+    public bool Is(ConfiguredServer member) => member.Id == Reading.Id && member.Disk == Reading.Disk;
+
+    /// <summary>
+    /// Appends a batch, as <c>raftsim storage recover</c> does. The power fails after a number of operations, or as soon as the
+    /// batch is reported as durable. Returns whether it was.
+    /// </summary>
+    public bool Append(in LogBatch batch, int operations)
+    {
+        WriteAheadLog log = new(Disk, new WriteAheadLogOptions
+        {
+            RequestedId = Reading.Id,
+            NewId = Reading.Id,
+            NewDisk = Reading.Disk,
+            SegmentBytes = Server.Options.SegmentBytes,
+        });
+        log.Open();
+        bool isDurable = false;
+        while (!isDurable && operations-- > 0)
+        {
+            log.Complete(Next());
+            while (log.TryTakeEvent(out WriteAheadLogEvent happened))
+            {
+                if (happened.Kind == WriteAheadLogEventKind.Opened)
+                {
+                    log.Append(batch);
+                    log.Flush();
+                }
+                else
+                {
+                    isDurable = happened.Kind == WriteAheadLogEventKind.Durable
+                        ? true
+                        : throw new ViolationException(RecoveryRun.Name, $"the log cannot be written: {happened.Text}");
+                }
+            }
+        }
+
+        Disk.Crash(_random);
+        Read();
+        return isDurable;
+    }
+
+    private void Read()
+    {
+        LogReader reader = new(Disk);
+        reader.Open();
+        while (reader.Result is null)
+        {
+            reader.Complete(Next());
+        }
+
+        Reading = reader.Result;
+        if (Reading.Damage is not null)
+        {
+            return;
+        }
+
+        Entries = [.. CommittedThrough(Reading.State.LogStart.Index), .. Reading.State.Entries];
+        IsReplaced = !Has(Snapshot);
+        if (IsReplaced)
+        {
+            Entries = [.. CommittedThrough(Snapshot.Index)];
+        }
+
+        int latest = Entries.FindLastIndex(static entry => entry.Kind == EntryKind.Configuration);
+        ConfigurationIndex = new((ulong)(latest + 1));
+        Configuration = latest < 0 ? Configuration.Empty : WireCodec.Configurations.Decode(Entries[latest].Payload);
+    }
+
+    private bool Has(LogPosition position) => position.Index == LogIndex.Zero
+        || (position.Index <= Last.Index && Entries[(int)position.Index.Value - 1].Term == position.Term);
+
+    private IEnumerable<LogEntry> CommittedThrough(LogIndex last) =>
+        Enumerable.Range(1, (int)last.Value).Select(index => _history.EntryAt(new LogIndex((ulong)index)));
+
+    private DiskCompletion Next() => Disk.TryComplete(_wake, out DiskCompletion completion)
+        ? completion
+        : throw new ViolationException(RecoveryRun.Name, "the tool waits for a disk that has nothing to do");
+}

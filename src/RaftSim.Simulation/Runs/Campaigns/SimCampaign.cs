@@ -1,0 +1,165 @@
+using System.Globalization;
+using RaftSim.Simulation.Campaigns;
+using RaftSim.Simulation.Timing;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// The combined results of many worlds: whether a rule was violated in any of them, which faults struck, which states
+/// were reached, and how long things took. The order of the results makes no difference. Not thread-safe.
+/// </summary>
+public sealed class SimCampaign
+{
+    private readonly SortedDictionary<string, ulong> _sometimes = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ulong> _judged = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<ulong, CampaignFailure> _failures = [];
+
+    /// <summary>The number of worlds.</summary>
+    public ulong Worlds { get; private set; }
+
+    /// <summary>
+    /// The number of worlds that did not have to recover, because more disks were lost than a cluster can do without.
+    /// </summary>
+    public ulong Unrecoverable { get; private set; }
+
+    /// <summary>The total virtual time of all worlds.</summary>
+    public Duration Simulated { get; private set; }
+
+    /// <summary>The total number of events.</summary>
+    public long Events { get; private set; }
+
+    /// <summary>How often each kind of fault occurred.</summary>
+    public FaultCounts Faults { get; } = new();
+
+    /// <summary>How long callers waited and how long failovers took.</summary>
+    public RunTimes Times { get; } = new();
+
+    /// <summary>The states of the catalogue that at least one world has reached.</summary>
+    public StatesReached Reached { get; private set; }
+
+    /// <summary>The number of worlds that reached each state given to <see cref="SimWorld.Sometimes"/>.</summary>
+    public IReadOnlyDictionary<string, ulong> Sometimes => _sometimes;
+
+    /// <summary>
+    /// The number of worlds in which each checker has compared something that could have been wrong; 0 for checkers
+    /// that never did.
+    /// </summary>
+    public IReadOnlyDictionary<string, ulong> Judged => _judged;
+
+    /// <summary>The sum of the trace hashes.</summary>
+    public UInt128 TraceSum { get; private set; }
+
+    /// <summary>The failed run with the smallest seed; <see langword="null"/> for none.</summary>
+    public SimulationResult? Failure { get; private set; }
+
+    /// <summary>All runs that failed, in the order of the seeds.</summary>
+    public IReadOnlyCollection<CampaignFailure> Failures => _failures.Values;
+
+    /// <summary>Adds a run.</summary>
+    public void Add(SimulationResult result)
+    {
+        ArgumentNullException.ThrowIfNull(result);
+        Worlds++;
+        Unrecoverable += result.IsRecoverable ? 0UL : 1UL;
+        Simulated += result.Elapsed;
+        Events += result.Events;
+        Faults.Add(result.Faults);
+        Times.Add(result.Times);
+        Reached = Reached.Union(result.Reached);
+        TraceSum = unchecked(TraceSum + result.TraceHash);
+        foreach (string name in result.Sometimes)
+        {
+            _sometimes[name] = _sometimes.GetValueOrDefault(name) + 1;
+        }
+
+        foreach ((string checker, bool hasJudged) in result.Judged)
+        {
+            _judged[checker] = _judged.GetValueOrDefault(checker) + (hasJudged ? 1UL : 0UL);
+        }
+
+        if (result.Violation is { } broken)
+        {
+            Failure = Failure is null || result.Seed < Failure.Seed ? result : Failure;
+            _failures[result.Seed] = new(result.Seed, broken.Checker, broken.Time, broken.Explanation, result.ReplayCommand);
+        }
+    }
+
+    /// <summary>Adds the runs of another campaign. No run may be in both.</summary>
+    public void Add(SimCampaign other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        Worlds += other.Worlds;
+        Unrecoverable += other.Unrecoverable;
+        Simulated += other.Simulated;
+        Events += other.Events;
+        Faults.Add(other.Faults);
+        Times.Add(other.Times);
+        Reached = Reached.Union(other.Reached);
+        TraceSum = unchecked(TraceSum + other.TraceSum);
+        Sum(_sometimes, other._sometimes);
+        Sum(_judged, other._judged);
+        Failure = Failure is null || other.Failure?.Seed < Failure.Seed ? other.Failure : Failure;
+        foreach ((ulong seed, CampaignFailure failure) in other._failures)
+        {
+            _failures[seed] = failure;
+        }
+    }
+
+    /// <summary>Adds the content of a file; throws <see cref="FormatException"/> if it is invalid.</summary>
+    internal void Add(CampaignBody body)
+    {
+        Worlds += body.Worlds;
+        Unrecoverable += body.Unrecoverable;
+        Simulated += new Duration(body.SimulatedNanos);
+        Events += body.Events;
+        CampaignBody.Require(
+            UInt128.TryParse(body.TraceSum, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 sum),
+            $"TraceSum \"{body.TraceSum}\" is not a hexadecimal number");
+        TraceSum = unchecked(TraceSum + sum);
+        Times.Commands.Add(body.Commands.ToSpans());
+        Times.Failovers.Add(body.Failovers.ToSpans());
+        Times.StoodStill(new Duration(body.StandstillNanos));
+        foreach ((string name, long count) in body.Struck)
+        {
+            CampaignBody.Require(FaultCounts.TryFind(name, out FaultKind kind), $"Struck: there is no fault \"{name}\"");
+            Faults.Add(kind, count);
+        }
+
+        foreach (string name in body.Reached)
+        {
+            CampaignBody.Require(StatesReached.TryFind(name, out SimState state), $"Reached: there is no state \"{name}\"");
+            Reached = Reached.With(state);
+        }
+
+        Sum(_sometimes, body.Sometimes);
+        Sum(_judged, body.Judged);
+        foreach (FailureBody failure in body.Failures)
+        {
+            _failures[failure.Seed] = failure.ToFailure();
+        }
+    }
+
+    /// <summary>
+    /// Returns which of these states of your own no world has reached. A campaign that never reached a state has shown
+    /// nothing about it.
+    /// </summary>
+    public IReadOnlyList<string> NeverReached(params IEnumerable<string> names) =>
+        [.. names.Where(name => !_sometimes.ContainsKey(name))];
+
+    private static void Sum(SortedDictionary<string, ulong> counts, SortedDictionary<string, ulong> others)
+    {
+        foreach ((string name, ulong count) in others)
+        {
+            counts[name] = counts.GetValueOrDefault(name) + count;
+        }
+    }
+
+    /// <summary>Returns which of these kinds of faults have struck in no world.</summary>
+    public IReadOnlyList<FaultKind> NeverStruck(params IEnumerable<FaultKind> kinds) =>
+        [.. kinds.Where(kind => Faults[kind] == 0)];
+
+    /// <summary>A few human-readable lines: the number of worlds, how long things took, and the faults.</summary>
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture,
+        $"{Worlds} {(Worlds == 1 ? "world" : "worlds")}, {Failures.Count} failed, {Simulated.Rounded()} of virtual time\n"
+        + $"{Times}\nfaults: {Faults.Describe([])}");
+}

@@ -1,0 +1,136 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Services;
+using RaftSim.Simulation.Shrinking;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Tests a state machine of your own in many simulated clusters, against your invariants and the built-in checkers of what
+/// it and its callers can see. A test is immutable, so several threads can run different seeds of it.
+/// </summary>
+/// <typeparam name="TMachine">The type of the state machine.</typeparam>
+public sealed class ServiceTest<TMachine>
+    where TMachine : class, IStateMachine
+{
+    private readonly Func<TMachine> _machine;
+    private readonly Workload _workload;
+    private Func<ServiceInvariant>[] _invariants = [];
+
+    /// <summary>Creates a test without invariants.</summary>
+    /// <param name="machine">Creates a new, empty state machine.</param>
+    /// <param name="workload">Makes its commands and queries: <see cref="Workload.Of"/>.</param>
+    public ServiceTest(Func<TMachine> machine, Workload workload)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        ArgumentNullException.ThrowIfNull(workload);
+        (_machine, _workload) = (machine, workload);
+    }
+
+    /// <summary>How long faults and requests last in each world, before it must recover. Default 30 s.</summary>
+    public Duration Duration { get; init; } = Duration.Seconds(30);
+
+    /// <summary>The faults. Default: <see cref="FaultPlan.All"/>.</summary>
+    public FaultPlan Faults { get; init; } = FaultPlan.All;
+
+    /// <summary>Changes the options that a seed has drawn; called for every run. Default: no change.</summary>
+    public Func<SimOptions, SimOptions> Adjust { get; init; } = static options => options;
+
+    /// <summary>Returns this test with an invariant for every <typeparamref name="TMachine"/> after every command.</summary>
+    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
+    public ServiceTest<TMachine> Always(string name, Func<TMachine, AppliedEntry, bool> holds) => Always<TMachine>(name, holds);
+
+    /// <summary>
+    /// The same for the servers whose state machine has a type: that of <see cref="SimOptions.UpgradedStateMachine"/>, or one
+    /// that both versions share.
+    /// </summary>
+    /// <typeparam name="TVersion">The class or interface.</typeparam>
+    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
+    public ServiceTest<TMachine> Always<TVersion>(string name, Func<TVersion, AppliedEntry, bool> holds)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(holds);
+        return With(() => new StateInvariant<TVersion>(name, holds));
+    }
+
+    /// <summary>Returns this test with an invariant for every two successive commands that have the same key.</summary>
+    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="key">Returns the key of a command, such as the lock that it got; <see langword="null"/> skips it.</param>
+    /// <param name="holds">Gets the earlier command and the later one.</param>
+    public ServiceTest<TMachine> InOrder(string name, Func<SimCommand, string?> key, Func<SimCommand, SimCommand, bool> holds)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(holds);
+        return With(() => new OrderInvariant(name, key, holds));
+    }
+
+    /// <summary>Runs a world for each seed, and returns the sum of their figures.</summary>
+    /// <param name="seeds">The number of seeds; at least 1.</param>
+    /// <param name="firstSeed">The first of them.</param>
+    /// <exception cref="SimulationFailedException">
+    /// A world failed. It is shrunk, and the message has its seed, the remaining faults, and the commands with their answers. Or
+    /// an invariant had nothing to judge in any world.
+    /// </exception>
+    public SimCampaign Run(int seeds = 100, ulong firstSeed = 1)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
+        SimCampaign campaign = new();
+        SortedSet<string> idle = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
+        for (ulong i = 0; i < (ulong)seeds; i++)
+        {
+            // A state machine sees nothing of zones, so only faults that are named can call for them.
+            SimScenario scenario = new()
+            {
+                Seed = firstSeed + i, IsSwarm = true, Faults = Faults, Duration = Duration, Zones = Faults.IsSwarm ? 0 : null,
+            };
+            (SimulationResult result, ServiceHistory history) = Play(scenario);
+            if (result.Violation is not null)
+            {
+                throw Explain(scenario, result, history);
+            }
+
+            campaign.Add(result);
+            idle.ExceptWith(history.Invariants.Where(static one => one.HasJudged).Select(static one => one.Name));
+        }
+
+        return idle.Count == 0
+            ? campaign
+            : throw new SimulationFailedException($"{string.Join(", ", idle)}: there was nothing to judge in any world; "
+                + "check the invariant's key and the commands of the workload, or run more seeds");
+    }
+
+    private ServiceTest<TMachine> With(Func<ServiceInvariant> invariant)
+    {
+        ServiceTest<TMachine> more = (ServiceTest<TMachine>)MemberwiseClone();
+        more._invariants = [.. _invariants, invariant];
+        return more;
+    }
+
+    private SimOptions Prepare(SimOptions drawn)
+    {
+        SimOptions options = Adjust(drawn with { StateMachine = _machine, Workload = _workload, EncodesMessages = false });
+        Lookup<CommandId, ulong> requests = new();
+        return options with
+        {
+            Profile = Profile.Service,
+            Configure = (number, server) =>
+                options.Configure(number, server) with { Accepted = (request, command) => requests[command] = request },
+            CheckersOf = world => [new ServiceHistory(world, requests, [.. _invariants.Select(static create => create())])],
+        };
+    }
+
+    private (SimulationResult Result, ServiceHistory History) Play(SimScenario scenario)
+    {
+        SimWorld world = scenario.World(adjust: Prepare);
+        return (world.Course.RunAndClose(scenario.Duration), world.Checkers.Find<ServiceHistory>()!);
+    }
+
+    // A state machine that is not deterministic may pass when its run is repeated.
+    private SimulationFailedException Explain(SimScenario scenario, SimulationResult result, ServiceHistory history) =>
+        new Shrinker(scenario, Prepare).Shrink() is { } left
+        && Play(left.Scenario) is ({ Violation: not null } least, var applied)
+            ? ServiceReport.Of(least, applied.Commands, left)
+            : ServiceReport.Of(result, history.Commands, left: null);
+}

@@ -1,0 +1,674 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Crashes;
+using RaftSim.Simulation.Timing;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// A complete cluster in virtual time: real servers on a simulated network, disks and clocks, with checkers that watch
+/// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or
+/// let <see cref="Run"/> cause faults and requests. If a rule is violated, <see cref="SimulationFailedException"/> is
+/// thrown.
+/// </summary>
+/// <remarks>This class is a facade. Its parts own their state, and reach each other through it.</remarks>
+public sealed class SimWorld
+{
+    /// <summary>The maximum number of servers in a world: 1000, as in a configuration.</summary>
+    public const int ServersMax = Limits.ConfigurationServersMax;
+
+    /// <summary>The maximum number of zones: 100.</summary>
+    public const int ZonesMax = 100;
+
+    /// <summary>The maximum length of a run: 8760 h.</summary>
+    public static readonly Duration DurationMax = Duration.Seconds(86_400 * 365);
+
+    /// <summary>The status of a server before its first observation.</summary>
+    internal static readonly RaftStatus Unknown = new()
+    {
+        Self = default,
+        Role = RaftRole.Follower,
+        Term = Term.Zero,
+        Vote = default,
+        Leader = default,
+        LastIndex = LogIndex.Zero,
+        LastTerm = Term.Zero,
+        DurableIndex = LogIndex.Zero,
+        Commit = LogIndex.Zero,
+        Applied = LogIndex.Zero,
+        HasCommittedThisTerm = false,
+        Configuration = Configuration.Empty,
+        ConfigurationIndex = LogIndex.Zero,
+        LeaderContact = null,
+    };
+
+    private readonly SortedSet<string> _sometimes = new(StringComparer.Ordinal);
+
+    /// <summary>Creates a world and starts all of its servers, with empty disks.</summary>
+    /// <param name="seed">The seed, which decides everything.</param>
+    /// <param name="servers">The number of servers, from 1 to <see cref="ServersMax"/>; default 3.</param>
+    /// <param name="options">The configuration of the world. Default: a calm world.</param>
+    public SimWorld(ulong seed, int servers = 3, SimOptions? options = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, ServersMax);
+        Seed = seed;
+        Options = options ?? new SimOptions();
+        Options.Validate();
+        Rule.Require(Options.Newcomers < servers, nameof(Options.Newcomers), Options.Newcomers, $"must be 0 to {servers - 1}");
+        Timeline = new Timeline(new EventHeap());
+        Servers = new SimServer[servers];
+        Course = new(this);
+        Checkers = new(this);
+        Loop = new(this);
+        Observer = new(this);
+        Tracer = new(this);
+        Filter = new(this);
+        Processes = new(this);
+        Clocks = new(this);
+        Disks = new(this);
+        StateFolders = new(this);
+        Links = new(this);
+        Addresses = new(this);
+        Copies = new(this);
+        Membership = new(this);
+        Versions = new(this);
+        Calls = new(this);
+        Commands = new(this);
+        Description = new(this);
+        Network = NewNetwork([.. Addresses.Peers.Select(static peer => peer.Address)]);
+        Checkers.Create();
+        Membership.Found();
+    }
+
+    /// <summary>The seed.</summary>
+    public ulong Seed { get; }
+
+    /// <summary>The configuration of the world.</summary>
+    public SimOptions Options { get; }
+
+    /// <summary>The network.</summary>
+    public SimNetwork Network { get; }
+
+    /// <summary>The number of servers, up or down. They are numbered from 0.</summary>
+    public int ServerCount => Servers.Length;
+
+    /// <summary>Virtual time since the start of the world.</summary>
+    public Duration Now => new(Timeline.Now);
+
+    /// <summary>How often each kind of fault has occurred.</summary>
+    public FaultCounts Faults { get; } = new();
+
+    /// <summary>The highest index that any server has committed.</summary>
+    public LogIndex Committed => Checkers.History.Last;
+
+    /// <summary>
+    /// The running server that leads the highest term; <see langword="null"/> if no running server leads.
+    /// </summary>
+    public int? Leader
+    {
+        get
+        {
+            SimServer? leader = null;
+            foreach (SimServer server in Servers)
+            {
+                if (server.IsUp
+                    && server.Status.Role == RaftRole.Leader
+                    && server.IsObserved
+                    && (leader is null || server.Status.Term > leader.Status.Term))
+                {
+                    leader = server;
+                }
+            }
+
+            return leader?.Number;
+        }
+    }
+
+    /// <summary>The result of the world so far.</summary>
+    public SimulationResult Result => new()
+    {
+        Seed = Seed,
+        Servers = ServerCount,
+        TraceHash = Tracer.Hash,
+        Elapsed = Now,
+        Events = Events,
+        MessagesSent = Network.Sent,
+        MessagesDelivered = Network.Delivered,
+        CopiesDelivered = Network.CopiesDelivered,
+        Elections = Checkers.Elections.TermsLed,
+        Committed = Checkers.History.Last,
+        Requests = Requests.Count,
+        Times = Checkers.Times.Times,
+        Answered = Calls.Answered,
+        Acknowledged = Calls.Acknowledged,
+        Faults = Faults,
+        IsRecoverable = Course.IsRecoverable,
+        Asked = Course.AskedKinds,
+        Traits = Description.DescribeTraits(),
+        Reached = Checkers.States.Reached,
+        Sometimes = [.. _sometimes],
+        Judged = Course.Judged(),
+        Violation = Loop.Violation,
+        ReplayCommand = Description.ReplayCommand,
+    };
+
+    /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
+    public int Restores => Checkers.Answers?.Restores ?? 0;
+
+    /// <summary>The number of events so far.</summary>
+    public long Events => Loop.Events;
+
+    /// <summary>
+    /// Called before every event; if it returns true, the run ends, as after Ctrl+C: <see cref="RunFor"/>,
+    /// <see cref="RunUntil"/> and <see cref="Run"/> throw <see cref="OperationCanceledException"/>. No event is lost,
+    /// so the world can continue from there, but a <see cref="Run"/> is over. Default: no callback.
+    /// </summary>
+    public Func<bool>? IsCancelled { get => Loop.IsCancelled; set => Loop.IsCancelled = value; }
+
+    /// <summary>
+    /// Records what happens from now on, for a page that shows it. A record belongs to one world; otherwise
+    /// <see cref="InvalidOperationException"/> is thrown. Default: no record. The run is the same with and without it.
+    /// </summary>
+    public RunRecord? Record { get => Tracer.Record; set => Tracer.Record = value; }
+
+    /// <summary>
+    /// Receives a line for everything that happens: what servers do, which messages arrive, and what happens to those
+    /// that do not, or that arrive twice. Default: no trace.
+    /// </summary>
+    public TextWriter? Trace { get => Tracer.Trace; set => Tracer.Trace = value; }
+
+    /// <summary>
+    /// Records the decisions that take effect. Default: no record. The run is the same with and without it.
+    /// </summary>
+    public DecisionLog? Decisions { get => Filter.Decisions; set => Filter.Decisions = value; }
+
+    /// <summary>All requests made so far.</summary>
+    public IReadOnlyList<SimRequest> Requests => Calls.Requests;
+
+    /// <summary>Whether leaders answer reads by lease.</summary>
+    internal bool HasLeases => Servers[0].Options.ReadLease;
+
+    internal Timeline Timeline { get; }
+
+    internal SimServer[] Servers { get; }
+
+    /// <summary>How the world was drawn; <see langword="null"/> if a program has made it.</summary>
+    internal SwarmOrigin? Origin { get; set; }
+
+    /// <summary>Lets all servers share the configurations that they decode.</summary>
+    internal ConfigurationCodec Configurations { get; } = new SharedConfigurations().Codec;
+
+    /// <summary>Whether the state machine is the user's, so that its answers can be compared but not calculated.</summary>
+    internal bool HasUserMachine => Versions.Validator is not (TallyMachine or DiskTallyMachine);
+
+    /// <summary>The clock and the timers of callers.</summary>
+    internal SimCallers Callers => field ??= new SimCallers(Timeline);
+
+    /// <summary>
+    /// The number of servers that have a number: those of the cluster, then the copies, including those that are gone.
+    /// </summary>
+    internal int PlaceCount => Servers.Length + Copies.Made.Count;
+
+    internal SeedRun Course { get; }
+
+    internal WorldCheckers Checkers { get; }
+
+    internal EventLoop Loop { get; }
+
+    internal Observer Observer { get; }
+
+    internal Tracer Tracer { get; }
+
+    internal DecisionFilter Filter { get; }
+
+    internal Processes Processes { get; }
+
+    internal Clocks Clocks { get; }
+
+    internal Disks Disks { get; }
+
+    internal StateFolders StateFolders { get; }
+
+    internal Links Links { get; }
+
+    internal Addresses Addresses { get; }
+
+    internal Copies Copies { get; }
+
+    internal Membership Membership { get; }
+
+    internal Versions Versions { get; }
+
+    internal Calls Calls { get; }
+
+    internal UserCommands Commands { get; }
+
+    internal WorldDescription Description { get; }
+
+    /// <summary>Returns whether a server is up.</summary>
+    public bool IsUp(int server) => ServerOf(server).IsUp;
+
+    /// <summary>
+    /// Returns a running server, for reading only; throws <see cref="InvalidOperationException"/> if it is down.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ServerNode Node(int server) =>
+        ServerOf(server).Node ?? throw new InvalidOperationException($"server {server} is down");
+
+    /// <summary>Returns the Raft status of a server. While the server is down, this is the last status observed.</summary>
+    public RaftStatus Status(int server) => ServerOf(server).Status;
+
+    /// <summary>
+    /// Returns the state machine of a running server; throws <see cref="InvalidOperationException"/> if it is down.
+    /// </summary>
+    public IStateMachine StateMachine(int server) =>
+        ServerOf(server).Apply?.Machine ?? throw new InvalidOperationException($"server {server} is down");
+
+    /// <summary>
+    /// Returns the last known identity of a server's data folder; none after a wipe, until the server has started.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DiskId DiskOf(int server) => ServerOf(server).DiskId;
+
+    /// <summary>Records that a state of your own was reached: <see cref="SimulationResult.Sometimes"/> lists it.</summary>
+    public void Sometimes(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        _sometimes.Add(name);
+    }
+
+    /// <summary>
+    /// Creates a world in which every trait depends on the seed: its size, its timings, the speed of disks and state
+    /// machines, the clocks, and whether messages travel as bytes.
+    /// </summary>
+    /// <param name="seed">The seed, which decides everything.</param>
+    /// <param name="servers">The number of servers; <see langword="null"/> lets the seed choose, mostly 3 to 5.</param>
+    /// <param name="faults">The faults during <see cref="Run"/>. Default: <see cref="FaultPlan.All"/>.</param>
+    /// <param name="calm">The traits that keep their defaults instead of being drawn. Default: none.</param>
+    /// <param name="zones">
+    /// The number of redundancy zones, 0 to <see cref="ZonesMax"/>. With 0 there are no read replicas and newcomers,
+    /// either. <see langword="null"/> lets the seed choose.
+    /// </param>
+    public static SimWorld Swarm(
+        ulong seed, int? servers = null, FaultPlan? faults = null, SwarmTraits calm = SwarmTraits.None, int? zones = null) =>
+        SwarmWorlds.MakeSwarm(seed, servers, zones, faults ?? FaultPlan.All, calm, options => options);
+
+    /// <summary>
+    /// Creates a world in which every trait depends on the seed, for a state machine, a workload or checkers of your
+    /// own. All faults are possible in <see cref="Run"/>, unless <see cref="WithFaults"/> says otherwise.
+    /// </summary>
+    /// <param name="seed">The seed, which decides everything.</param>
+    /// <param name="adjust">Changes the options that the seed has drawn.</param>
+    public static SimWorld Swarm(ulong seed, Func<SimOptions, SimOptions> adjust)
+    {
+        ArgumentNullException.ThrowIfNull(adjust);
+        return SwarmWorlds.MakeSwarm(seed, null, null, FaultPlan.All, SwarmTraits.None, adjust);
+    }
+
+    /// <summary>Chooses the faults of <see cref="Run"/>. Default: none.</summary>
+    public SimWorld WithFaults(FaultPlan plan) => Course.WithFaults(plan);
+
+    /// <summary>Chooses the work of <see cref="Run"/>. Default: about 20 requests a second.</summary>
+    public SimWorld WithWorkload(Workload workload) => Course.WithWorkload(workload);
+
+    /// <summary>
+    /// Chooses how long things may take in the course of <see cref="Run"/>: if one of these is not met, the run fails
+    /// (<c>required</c>). Default: as long as they like.
+    /// </summary>
+    public SimWorld WithRequirements(params IEnumerable<Requirement> requirements) => Course.WithRequirements(requirements);
+
+    /// <summary>
+    /// Throws faults and work at the world for a while, then ends all faults and requires that it recovers. Never throws
+    /// for a broken promise: that is in the result. Throws <see cref="InvalidOperationException"/> the second time.
+    /// </summary>
+    /// <param name="duration">How long. Above 0 and at most <see cref="DurationMax"/>.</param>
+    public SimulationResult Run(Duration duration) => Course.Run(duration);
+
+    /// <summary>
+    /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
+    /// server is up.
+    /// </summary>
+    public void Settle() => Course.Settle();
+
+    /// <summary>
+    /// Sets the length of the run for which the seed plans the arrival of newcomers and the faults. A shorter
+    /// <see cref="Run"/> is then the same up to its end. Above 0 and at most <see cref="DurationMax"/>; default: the
+    /// length of the run itself.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public SimWorld WithPlanned(Duration length) => Course.WithPlanned(length);
+
+    /// <summary>
+    /// Runs the world for a period of time; throws <see cref="SimulationFailedException"/> if a rule is violated.
+    /// </summary>
+    public void RunFor(Duration span) => Loop.RunFor(span);
+
+    /// <summary>
+    /// Runs the world until a condition is true, which is checked after every event. Returns false if this takes longer
+    /// than <paramref name="limit"/>. Throws <see cref="SimulationFailedException"/> if a rule is violated.
+    /// </summary>
+    public bool RunUntil(Func<bool> condition, Duration limit) => Loop.RunUntil(condition, limit);
+
+    /// <summary>
+    /// Compares the whole log of every server that is up with what was seen of it, and lets the checkers judge it.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void RequireLogs() => Observer.RequireLogs();
+
+    /// <summary>
+    /// Leaves out every decision of <see cref="Run"/> except these, which have the same effects as before. What follows
+    /// from a decision, such as the end of a fault, belongs to it. A kind that was requested by name may then never
+    /// strike.
+    /// </summary>
+    public SimWorld WithOnly(params IEnumerable<Decision> decisions) => Filter.WithOnly(decisions);
+
+    /// <summary>
+    /// Stops a server like a power failure: its memory is lost, and so may be what its disk had not synced.
+    /// </summary>
+    /// <param name="server">The number of the server. Does nothing if it is down.</param>
+    /// <param name="loss">What happens to unsynced data. Default: the seed decides.</param>
+    public void Crash(int server, SimDiskCrash loss = SimDiskCrash.Any) => Processes.Crash(server, loss);
+
+    /// <summary>
+    /// Starts a server that is down, with the data on its disk. Does nothing if the server is up, has not come yet or
+    /// is gone for good.
+    /// </summary>
+    public void Restart(int server) => Processes.Restart(server);
+
+    /// <summary>
+    /// Stops a server if it is up, and empties its disk. Raft survives this only for a minority of the servers.
+    /// </summary>
+    public void Wipe(int server) => Processes.Wipe(server);
+
+    /// <summary>Pauses a server for a while; inputs have to wait. Does nothing if the server is down.</summary>
+    public void Pause(int server, Duration span) => Processes.Pause(server, span);
+
+    /// <summary>Kills a server's process. Nothing that was written is lost. Does nothing if the server is down.</summary>
+    public void Kill(int server) => Processes.Kill(server);
+
+    /// <summary>
+    /// Asks a server to shut down in an orderly way, as SIGTERM does. If it leads, it transfers leadership first. It is
+    /// down within an election timeout. Does nothing if the server is down.
+    /// </summary>
+    public void Shutdown(int server) => Processes.Shutdown(server);
+
+    /// <summary>Returns the number of operations of a server's disk since the start of the world.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public long DiskOperations(int server) => Disks.DiskOperations(server);
+
+    /// <summary>
+    /// Crashes a server at a future operation of its disk, and starts it again after <paramref name="downtime"/>,
+    /// unless a script crashes or starts it before. A server has only one such point at a time. Throws
+    /// <see cref="ArgumentException"/> if the operation is over.
+    /// </summary>
+    /// <param name="point">The server, the operation, and how the server crashes.</param>
+    /// <param name="downtime">
+    /// How long the server is down, also if it gives up later. Zero: until a script restarts it.
+    /// </param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void CrashAt(CrashPoint point, Duration downtime) => Disks.CrashAt(point, downtime);
+
+    /// <summary>
+    /// Sets how many times as long as usual every operation of a disk takes. The fault is counted when an operation
+    /// first takes longer.
+    /// </summary>
+    /// <param name="server">The number of the server that the disk belongs to.</param>
+    /// <param name="times">
+    /// 1 to 1,000,000; otherwise <see cref="ArgumentOutOfRangeException"/> is thrown. 1 is the usual speed, and
+    /// immediately completes an operation that has begun slowly.
+    /// </param>
+    public void SlowDisk(int server, int times) => Disks.SlowDisk(server, times);
+
+    /// <summary>Fills a disk, or frees space on it. The fault is counted when the disk first refuses something.</summary>
+    /// <param name="server">The number of the server that the disk belongs to.</param>
+    /// <param name="isFull">
+    /// Whether the disk is full. Existing files can still be read, and written up to their length.
+    /// </param>
+    public void FillDisk(int server, bool isFull) => Disks.FillDisk(server, isFull);
+
+    /// <summary>
+    /// Lets the next operation of a disk take longer, and with it all that are waiting. The fault is counted when that
+    /// operation begins. A second stall replaces one that has not begun.
+    /// </summary>
+    /// <param name="server">The number of the server that the disk belongs to.</param>
+    /// <param name="span">
+    /// The additional time. If it is not above 0, <see cref="ArgumentOutOfRangeException"/> is thrown.
+    /// </param>
+    public void StallDisk(int server, Duration span) => Disks.StallDisk(server, span);
+
+    /// <summary>
+    /// Requests a fault for the next disk operation that it can affect, and counts it then. After a failure the server
+    /// must stop. After a sync that lies or a misdirected write, the disk is replaced at the next crash, which the
+    /// cluster survives for a minority of the disks. Does nothing if the server is down, or if its disk has rotted or
+    /// is to be replaced.
+    /// </summary>
+    /// <param name="server">The number of the server that the disk belongs to.</param>
+    /// <param name="fault">
+    /// <see cref="SimDiskFault.SyncFailure"/>, <see cref="SimDiskFault.Failure"/>, <see cref="SimDiskFault.SyncLie"/>,
+    /// <see cref="SimDiskFault.Misdirected"/>, or <see cref="SimDiskFault.WriteTorn"/> for a crash in the middle of a
+    /// write of several sectors. For others, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void FailNext(int server, SimDiskFault fault) => Disks.FailNext(server, fault);
+
+    /// <summary>
+    /// Flips a bit on a disk, where a server that reads all of it must notice it, if it matters. The server then
+    /// refuses the disk at its next start and gets an empty one, which the cluster survives for a minority of the
+    /// disks. Does nothing if the disk has no durable data, or has rotted before, or is to be replaced.
+    /// </summary>
+    /// <param name="server">
+    /// The number of the server that the disk belongs to. The seed and the number of disk operations so far decide
+    /// which bit changes.
+    /// </param>
+    public void Rot(int server) => Disks.Rot(server);
+
+    /// <summary>
+    /// Disposes every <see cref="IDiskStateMachine"/> of the world, and deletes their temporary folders. The world must not run
+    /// after that. Without this call, the folders are deleted when the program ends.
+    /// </summary>
+    public void CloseStateMachines() => StateFolders.CloseStateMachines();
+
+    /// <summary>Sets how many times as long as usual messages on a link take.</summary>
+    /// <param name="from">The number of the sending server.</param>
+    /// <param name="to">
+    /// The number of the receiving server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    /// <param name="times">
+    /// 1 to 1,000,000; otherwise <see cref="ArgumentOutOfRangeException"/> is thrown. 1 is the usual speed. It begins a
+    /// new connection, so that no message waits for the slow ones, which are lost.
+    /// </param>
+    public void SlowLink(int from, int to, int times) => Links.SlowLink(from, to, times);
+
+    /// <summary>
+    /// Limits a link to a number of bytes per second. Messages that would have to wait for more than 2 s are refused.
+    /// </summary>
+    /// <param name="from">The number of the sending server.</param>
+    /// <param name="to">
+    /// The number of the receiving server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    /// <param name="bytesPerSecond">
+    /// 100 or more; otherwise <see cref="ArgumentOutOfRangeException"/> is thrown. <see langword="null"/> removes the
+    /// limit and begins a new connection.
+    /// </param>
+    public void LimitLink(int from, int to, int? bytesPerSecond) => Links.LimitLink(from, to, bytesPerSecond);
+
+    /// <summary>Stops or resumes the bulk lane of a link, which carries entries and snapshots.</summary>
+    /// <param name="from">The number of the sending server.</param>
+    /// <param name="to">
+    /// The number of the receiving server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    /// <param name="isStalled">Whether the lane is stopped.</param>
+    public void StallBulk(int from, int to, bool isStalled) => Links.StallBulk(from, to, isStalled);
+
+    /// <summary>Cuts both directions between two servers. All others still reach both.</summary>
+    /// <param name="one">The number of one server.</param>
+    /// <param name="other">
+    /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void CutLink(int one, int other) => Links.CutLink(one, other);
+
+    /// <summary>Ends <see cref="CutLink"/>, and <see cref="Block"/> in both directions.</summary>
+    /// <param name="one">The number of one server.</param>
+    /// <param name="other">
+    /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void MendLink(int one, int other) => Links.MendLink(one, other);
+
+    /// <summary>
+    /// Breaks the connection between two servers. Nothing that is under way on it, in either direction, arrives.
+    /// </summary>
+    /// <param name="one">The number of one server.</param>
+    /// <param name="other">
+    /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void ResetLink(int one, int other) => Links.ResetLink(one, other);
+
+    /// <summary>Splits the network: the given servers on one side, all others on the other.</summary>
+    public void Partition(params ReadOnlySpan<int> side) => Links.Partition(side);
+
+    /// <summary>Stops all messages from <paramref name="from"/> to <paramref name="to"/>.</summary>
+    public void Block(int from, int to) => Links.Block(from, to);
+
+    /// <summary>Cuts one server off from all others.</summary>
+    public void Isolate(int server) => Links.Isolate(server);
+
+    /// <summary>Ends every split, block and slowdown of the network.</summary>
+    public void Heal() => Links.Heal();
+
+    /// <summary>
+    /// Moves servers to new addresses, with their data. All of them stop, and start again with an up-to-date list of
+    /// servers. Their old addresses are dead from then on. The other servers keep running with the lists that they
+    /// have; <see cref="UpdatePeers"/> changes that.
+    /// </summary>
+    /// <param name="servers">The servers to move. Those that are down start, too.</param>
+    public void Readdress(params ReadOnlySpan<int> servers) => Addresses.Readdress(servers);
+
+    /// <summary>Restarts two servers, each at the address that the other one had.</summary>
+    /// <param name="one">The number of one server.</param>
+    /// <param name="other">
+    /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void SwapAddresses(int one, int other) => Addresses.SwapAddresses(one, other);
+
+    /// <summary>Restarts a server with an up-to-date list of servers; starts it if it is down.</summary>
+    public void UpdatePeers(int server) => Addresses.UpdatePeers(server);
+
+    /// <summary>
+    /// Copies a server's disk, as a copy of a running machine would, and starts the copy as an additional server at an
+    /// address of its own, while the original keeps running. The copy has the server's id and the identity of its disk.
+    /// It runs until <see cref="EndCopy"/> or <see cref="Settle"/>. If the original is silent for too long, a leader
+    /// may accept the copy in its place; then the operator takes the copy away. Throws
+    /// <see cref="InvalidOperationException"/> for the ninth copy of a world.
+    /// </summary>
+    /// <param name="server">The original, up or down.</param>
+    /// <param name="isInPlace">
+    /// Whether the copy's address replaces that of the original in the copy's list of servers. Default: the list has
+    /// both.
+    /// </param>
+    /// <returns>
+    /// The copy's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
+    /// methods.
+    /// </returns>
+    public int CopyDisk(int server, bool isInPlace = false) => Copies.CopyDisk(server, isInPlace);
+
+    /// <summary>Takes a copy away for good. Does nothing if it is gone already.</summary>
+    /// <param name="copy">
+    /// The number that <see cref="CopyDisk"/> returned. For others, <see cref="ArgumentException"/> is thrown.
+    /// </param>
+    public void EndCopy(int copy) => Copies.EndCopy(copy);
+
+    /// <summary>
+    /// Lets all newcomers in. They join by request (<see cref="SimOptions.NewcomersJoin"/>), or every present server
+    /// restarts with the longer list of servers and the newcomers start. Does nothing if there are no newcomers.
+    /// </summary>
+    public void Admit() => Membership.Admit();
+
+    /// <summary>
+    /// Kills a server if it is up, and starts it with <see cref="SimOptions.UpgradedStateMachine"/>. Throws
+    /// <see cref="InvalidOperationException"/> if that option is not set.
+    /// </summary>
+    public void UpgradeStateMachine(int server) => Versions.UpgradeStateMachine(server);
+
+    /// <summary>
+    /// Undoes <see cref="UpgradeStateMachine"/>. If the cluster has used the newer version, the server stops when it learns that.
+    /// </summary>
+    public void DowngradeStateMachine(int server) => Versions.DowngradeStateMachine(server);
+
+    /// <summary>
+    /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down.
+    /// </summary>
+    public SimRequest Request(int server, ServerRequest request) => Calls.Request(server, request);
+
+    /// <summary>Asks a server to append a command.</summary>
+    public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Calls.Propose(server, payload);
+
+    /// <summary>Returns whether the world has a profile, or one that includes it.</summary>
+    internal bool Has(Profile profile) => Options.Profile >= profile;
+
+    /// <summary>Returns a server or a copy, by its number.</summary>
+    internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Copies.Made[number - Servers.Length];
+
+    /// <summary>Returns whether a number is that of a copy.</summary>
+    internal bool IsCopy(int number) => number >= Servers.Length;
+
+    /// <summary>
+    /// Returns whether a server is part of the world, up or down. One that comes later or is gone for good is not.
+    /// </summary>
+    internal bool IsHere(int server) => At(server).Presence == Presence.Here;
+
+    /// <summary>Returns the address of a server, up or down.</summary>
+    internal ServerAddress AddressOf(int server) => Servers[server].Options.Address;
+
+    internal void Fail(string checker, string explanation) =>
+        Watched(() => throw new ViolationException(checker, explanation));
+
+    internal void Count(FaultKind kind) => Faults.Fired(kind);
+
+    /// <summary>What counts a kind of fault, once, however often it is called.</summary>
+    internal Action Once(FaultKind kind)
+    {
+        bool hasFired = false;
+        return () =>
+        {
+            if (!hasFired)
+            {
+                hasFired = true;
+                Count(kind);
+            }
+        };
+    }
+
+    /// <summary>Names the option of the command line that adjusts a world like this one, so that it can be replayed.</summary>
+    internal SimWorld AdjustedBy(string option)
+    {
+        Origin = Origin! with { IsAdjusted = false, Option = option };
+        return this;
+    }
+
+    internal void Watched(Action action) => Loop.Watched(action);
+
+    internal void Say(string what) => Tracer.Say(what);
+
+    internal void Say(SimServer server, string what) => Tracer.Say(server, what);
+
+    internal SimRequest Call(int server, ServerRequest request) => Calls.Call(server, request);
+
+    internal SimServer ServerOf(int server, string name = "server")
+    {
+        Rule.RequireServer(server, Servers.Length + Copies.Made.Count, name);
+        return At(server);
+    }
+
+    private SimNetwork NewNetwork(ServerAddress[] addresses) => new(Timeline, Seed, addresses, Faults)
+    {
+        Options = Options.Network,
+        EncodesMessages = Options.EncodesMessages,
+        Offered = Has(Profile.Checked) ? Tracer.NoteSent : null,
+        Rerouted = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
+        Watched = Observer.Observe,
+        Decided = Filter.Affects,
+        Reporting = Has(Profile.Checked) ? from => Observer.NoteReport(At(from)) : null,
+        Hears = number => At(number).IsUp,
+    };
+}

@@ -1,0 +1,256 @@
+using System.Globalization;
+using RaftSim.Simulation.Nomad;
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Timing;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// A run in text form: the world, the timed events, and the expectations. It is written by hand, or by shrinking a
+/// failed run. docs/WHAT_IF.md describes the language.
+/// </summary>
+public sealed record SimScenario
+{
+    /// <summary>The seed. Default 1.</summary>
+    public ulong Seed { get; init; } = 1;
+
+    /// <summary>
+    /// The number of servers at the start, 1 to 1000; <see langword="null"/>: 3, or by the seed of a swarm.
+    /// </summary>
+    public int? Servers { get; init; }
+
+    /// <summary>
+    /// The number of redundancy zones, 0 to <see cref="SimWorld.ZonesMax"/>; only of a swarm. <see langword="null"/>: by
+    /// the seed.
+    /// </summary>
+    public int? Zones { get; init; }
+
+    /// <summary>Whether the make-up of the world follows from the seed. Default: no, it is a calm one.</summary>
+    public bool IsSwarm { get; init; }
+
+    /// <summary>The traits that keep their defaults instead of being drawn from the seed. Default: none.</summary>
+    public SwarmTraits Calm { get; init; }
+
+    /// <summary>The faults that the seed causes. Default: none.</summary>
+    public FaultPlan Faults { get; init; } = FaultPlan.None;
+
+    /// <summary>
+    /// The mean time between two requests; zero for no requests. <see langword="null"/>: none, or as the seed of a swarm
+    /// has it.
+    /// </summary>
+    public Duration? RequestGap { get; init; }
+
+    /// <summary>The length of the run, after which the world must recover. Above 0; default 60 s.</summary>
+    public Duration Duration { get; init; } = Duration.Seconds(60);
+
+    /// <summary>
+    /// The length of the run for which the seed schedules newcomers and faults. A shortened run thus stays the same up
+    /// to its end. Above 0; <see langword="null"/>: for <see cref="Duration"/>.
+    /// </summary>
+    public Duration? Planned { get; init; }
+
+    /// <summary>The limits on durations that the run must meet. Default: none.</summary>
+    public IReadOnlyList<Requirement> Requirements { get; init; } = [];
+
+    /// <summary>The decisions of the seed that take effect; <see langword="null"/>: all.</summary>
+    public IReadOnlyList<Decision>? Only { get; init; }
+
+    /// <summary>The timed actions and expectations.</summary>
+    internal IReadOnlyList<ScenarioStep> Steps { get; init; } = [];
+
+    /// <summary>The conditions that must never hold during the run.</summary>
+    internal IReadOnlyList<ScenarioNever> Nevers { get; init; } = [];
+
+    /// <summary>The servers and their settings. Only for a world that is no swarm.</summary>
+    internal ScenarioCluster Cluster { get; init; } = ScenarioCluster.Plain;
+
+    /// <summary>Whether the run starts when the cluster is stable, and not when its servers start.</summary>
+    internal bool StartsSettled { get; init; }
+
+    /// <summary>Whether the scenario has more than a world with its faults, its work and its decisions.</summary>
+    internal bool IsScript => Steps.Count > 0 || Nevers.Count > 0 || Requirements.Count > 0 || StartsSettled
+        || !ReferenceEquals(Cluster, ScenarioCluster.Plain);
+
+    /// <summary>
+    /// The time at which the cluster is exactly as its lines describe it: at the first event, or at 10 s if that is earlier.
+    /// </summary>
+    internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
+
+    /// <summary>The time between two requests in a story, unless the scenario gives one.</summary>
+    internal static Duration UsualGap => Duration.Milliseconds(200);
+
+    /// <summary>Whether disks may be lost, damaged or copied. Then even correct servers can break a rule.</summary>
+    private bool MayHarmData => IsSwarm || Faults.Kinds.Count > 0
+        || Steps.Any(static step => step.Verb is "wipe" or "rot" or "copy-disk");
+
+    /// <summary>The number of servers at the end of the run.</summary>
+    internal int ServerCount => IsSwarm
+        ? ClusterShape.Of(Seed, Servers, Zones, Faults, (Calm & SwarmTraits.Zones) != SwarmTraits.None).Servers
+        : (Servers ?? 3) + Cluster.Added;
+
+    /// <summary>
+    /// Parses a scenario; throws <see cref="FormatException"/> with the line, the value and the rule if there is an error.
+    /// </summary>
+    public static SimScenario Parse(string text) =>
+        TryParse(text, out SimScenario scenario, out string error) ? scenario : throw new FormatException(error);
+
+    /// <summary>Parses a scenario; returns false, with the line, the value and the rule, if there is an error.</summary>
+    public static bool TryParse(string text, out SimScenario scenario, out string error)
+    {
+        bool isRight = TryRead(text, null, out scenario, out ScenarioMistake? mistake);
+        error = mistake?.ToString() ?? "";
+        return isRight;
+    }
+
+    /// <summary>
+    /// Parses a scenario, optionally for another cluster than that of the text. Returns false if there is an error.
+    /// </summary>
+    /// <param name="text">The lines.</param>
+    /// <param name="cluster">
+    /// A scenario whose servers, zones, versions and settings replace those of the text. Settings that the text names
+    /// override them. <see langword="null"/>: the text describes the cluster.
+    /// </param>
+    /// <param name="scenario">The parsed scenario.</param>
+    /// <param name="mistake">The first error; <see langword="null"/> if there is none.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool TryRead(string text, SimScenario? cluster, out SimScenario scenario, out ScenarioMistake? mistake)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        ScenarioParser parser = new(cluster);
+        bool isRight = parser.TryRead(text);
+        scenario = parser.Scenario;
+        mistake = parser.Mistake;
+        return isRight;
+    }
+
+    /// <summary>Runs the scenario. A violated rule does not throw: it is in the result.</summary>
+    /// <inheritdoc cref="World" path="/param"/>
+    public SimulationResult Run(
+        TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null) =>
+        World(trace, decisions, adjust).Course.RunAndClose(Duration);
+
+    /// <summary>
+    /// Runs the scenario on a stable cluster and returns what an operator would have observed. There are a few writes a
+    /// second, unless the scenario specifies otherwise. A failed expectation is part of the story and does not end the
+    /// run. The cluster need not recover.
+    /// </summary>
+    /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
+    /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => TellUnless(null, seed, prepare, isChecked: true);
+
+    /// <summary>
+    /// Returns the same story as <see cref="Tell"/>, in a fraction of the time: only the basic rules of Raft are checked, and
+    /// the <see cref="FinalRest"/> is skipped. Neither applies if the scenario can harm data.
+    /// </summary>
+    /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
+    /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
+    /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
+    /// <param name="isChecked">Whether all checkers watch the whole run in any case.</param>
+    internal RunStory TellUnless(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
+    {
+        SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? UsualGap };
+        if (Cluster.Product != Product.RaftSim)
+        {
+            NomadStage model = new(asked with { RequestGap = RequestGap }, isCancelled);
+            model.Teller = new(model);
+            return model.Teller.End(seed, model.Play());
+        }
+
+        Profile profile = isChecked || MayHarmData ? Profile.Checked : Profile.Story;
+        SimWorld world = asked.World(adjust: options => options with { Profile = profile });
+        StoryTeller teller = new(world.Course.Stage!);
+        world.Course.Stage!.Teller = teller;
+        world.IsCancelled = isCancelled;
+        prepare?.Invoke(world);
+        return teller.End(seed, world.Course.Play(Duration));
+    }
+
+    /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>
+    /// <exception cref="InvalidOperationException">The scenario is about another product than RaftSim.</exception>
+    /// <param name="trace">Receives a trace of all events. Default: no trace.</param>
+    /// <param name="decisions">Records the decisions that take effect. Default: no record.</param>
+    /// <param name="adjust">Changes the options of the world, such as its checkers. Default: no change.</param>
+    public SimWorld World(
+        TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null)
+    {
+        if (Cluster.Product != Product.RaftSim)
+        {
+            throw new InvalidOperationException(
+                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; ask it with raftsim what-if");
+        }
+
+        Func<SimOptions, SimOptions> make = adjust ?? (options => options);
+        SimWorld world = IsSwarm
+            ? SwarmWorlds.MakeSwarm(Seed, Servers, Zones, Faults, Calm, make)
+            : new SimWorld(Seed, ServerCount, make(Cluster.Options(ServerCount))).WithFaults(Faults).WithWorkload(Workload.None);
+        if (RequestGap is { } gap)
+        {
+            world.WithWorkload(new Workload { Gap = gap });
+        }
+
+        if (Planned is { } planned)
+        {
+            world.WithPlanned(planned);
+        }
+
+        if (Only is not null)
+        {
+            world.WithOnly(Only);
+        }
+
+        world.Trace = trace;
+        world.Decisions = decisions;
+        return world.WithRequirements(Requirements).Course.WithScenario(this);
+    }
+
+    /// <summary>Returns the same run with an earlier end. The schedule of the seed stays; later lines are removed.</summary>
+    internal SimScenario Cut(Duration end) => this with
+    {
+        Duration = end,
+        Planned = Planned ?? Duration,
+        Steps = [.. Steps.Where(step => step.At <= end)],
+    };
+
+    /// <summary>The scenario as <see cref="Parse"/> reads it.</summary>
+    public override string ToString() => Write(_ => "");
+
+    /// <summary>Formats the scenario, with a comment after each decision.</summary>
+    internal string Write(Func<Decision, string> comment)
+    {
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        List<string> lines = [string.Create(culture, $"seed {Seed}")];
+        string[]? names = IsSwarm ? null : Cluster.ListedNames(ServerCount - Cluster.Added);
+        AddIf(names is not null, $"servers {string.Join(' ', names ?? [])}");
+        AddIf(names is null && Servers is not null, string.Create(culture, $"servers {Servers}"));
+        AddIf(IsSwarm, "swarm");
+        AddIf(Zones is not null, string.Create(culture, $"zones {Zones}"));
+        lines.AddRange(Cluster.Write(ServerCount - Cluster.Added));
+        AddIf(StartsSettled, "settled");
+        AddIf(Calm != SwarmTraits.None, $"calm {string.Join(' ', ScenarioParser.NamesOf(Calm))}");
+        lines.Add($"faults {Faults}");
+        AddIf(RequestGap is not null, RequestGap > Duration.Zero ? $"requests every {RequestGap}" : "requests none");
+        lines.Add($"for {Duration}");
+        AddIf(Planned is { } planned && planned != Duration, $"planned {Planned}");
+        lines.AddRange(Requirements.Select(requirement => $"require {requirement}"));
+        lines.AddRange(Nevers.Select(never => never.Text));
+        lines.AddRange(Steps.Select(step => step.ToString()));
+        AddIf(Only is { Count: 0 }, "only nothing");
+        foreach (Decision decision in Only ?? [])
+        {
+            string about = comment(decision);
+            lines.Add($"only {decision}{(about.Length == 0 ? "" : "  # ")}{about}");
+        }
+
+        return string.Join('\n', lines) + "\n";
+
+        void AddIf(bool isSo, string line)
+        {
+            if (isSo)
+            {
+                lines.Add(line);
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.Text;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Makes the rare requests of a workload, about one a second: those that only look, name nothing that exists, or go to the
+/// limits. None of them changes the membership or the leader.
+/// </summary>
+internal sealed class RareRequests(SimWorld world)
+{
+    private const string Nowhere = "nowhere:4647";
+
+    private SimRequest? _opening;
+
+    // The first entry is a configuration, so no session has its index.
+    private LogIndex Session => (_opening?.Reply as SessionReply)?.Session ?? new LogIndex(1);
+
+    /// <summary>Perhaps makes a request. <paramref name="gap"/> is the average time between two calls.</summary>
+    public void Act(Draw draw, int server, Duration gap)
+    {
+        int perMille = (int)Math.Min(gap.Nanos / 1_000_000, 500);
+        if (!world.Has(Profile.Explored) || !world.IsUp(server) || !draw.PerMille(RareKey.IsDue, perMille))
+        {
+            return;
+        }
+
+        bool isById = draw.PerMille(RareKey.IsById, 500);
+        (string? id, string? address) = isById ? ("unknown", null) : ((string?)null, Nowhere);
+        ServerRequest request = draw.Below(RareKey.Kind, 16) switch
+        {
+            < 4 => new GetAgentRequest(),
+            4 or 5 => new GetAutopilotExplanationRequest(),
+            6 => new RemoveServerRequest(id, address) { OnlyFailed = draw.PerMille(RareKey.IsForced, 500) },
+            7 => new TransferLeadershipRequest(id, address),
+            8 when Join(draw, server) is { } join => join,
+            9 when draw.PerMille(RareKey.IsTooLong, 50) => TooLong(isById),
+            _ => InSession(draw),
+        };
+        SimRequest made =
+            request is ProposeRequest { Session: not null } ? world.Call(server, request) : world.Request(server, request);
+        _opening = request is OpenSessionRequest ? made : _opening;
+    }
+
+    private static ServerRequest TooLong(bool isCommand)
+    {
+        byte[] bytes = new byte[Limits.CommandBytesMax + 1];
+        return isCommand ? new ProposeRequest(bytes) : new QueryRequest(bytes);
+    }
+
+    // Only between members, because an invitation would bring a removed server back.
+    private JoinRequest? Join(Draw draw, int server)
+    {
+        int other = draw.Below(RareKey.Other, world.ServerCount);
+        if (world.Leader is not int leader || !IsMember(server) || !IsMember(other))
+        {
+            return null;
+        }
+
+        ServerAddress address = world.AddressOf(other);
+        return new JoinRequest(draw.Below(RareKey.Addresses, 8) switch
+        {
+            0 => [address, new ServerAddress(Nowhere)],
+            1 or 2 => [address, world.AddressOf(leader)],
+            _ => [address],
+        });
+
+        bool IsMember(int one) => world.Status(leader).Configuration.Contains(world.Status(one).Self);
+    }
+
+    // Unlike a real client, this caller goes on after it has closed its session, and repeats numbers that it has given up.
+    private ServerRequest InSession(Draw draw)
+    {
+        ulong number = 1 + draw.Below(RareKey.Number, 4UL);
+        int act = draw.Below(RareKey.Act, 12);
+        if (act < 2 || (act < 8 && _opening is not { Reply: SessionReply }))
+        {
+            Duration step = new(1);
+            return new OpenSessionRequest(draw.Below(RareKey.Lifetime, 8) switch
+            {
+                0 => OpenSessionRequest.LifetimeMin - step,
+                1 => OpenSessionRequest.LifetimeMax + step,
+                2 or 3 => OpenSessionRequest.LifetimeMin,
+                4 or 5 => OpenSessionRequest.LifetimeMax,
+                _ => Duration.Seconds(4),
+            });
+        }
+
+        // The oldest open number is just inside or just outside its range.
+        ulong oldest = draw.Below(RareKey.Oldest, number + 2);
+        number = draw.PerMille(RareKey.IsFarAhead, 150) ? oldest + Limits.SessionWindow - (number % 2) : number;
+        return act switch
+        {
+            < 9 => new ProposeRequest(Encoding.UTF8.GetBytes($"rare {Session} {number}"))
+            {
+                Session = new SessionNumber(Session, number, oldest),
+            },
+            9 => new CloseSessionRequest(Session),
+            _ => new KeepSessionRequest(Session, oldest),
+        };
+    }
+
+    private static class RareKey
+    {
+        public const ushort IsDue = 1;
+        public const ushort Kind = 2;
+        public const ushort IsById = 3;
+        public const ushort IsForced = 4;
+        public const ushort IsTooLong = 5;
+        public const ushort Other = 6;
+        public const ushort Addresses = 7;
+        public const ushort Number = 8;
+        public const ushort Act = 9;
+        public const ushort Lifetime = 10;
+        public const ushort Oldest = 11;
+        public const ushort IsFarAhead = 12;
+    }
+}

@@ -1,0 +1,284 @@
+using System.Buffers.Binary;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// What callers do to a world while it runs: mostly commands, some reads, some in sessions, each through a random server.
+/// A state machine of your own gets commands and queries of your own by <see cref="Of"/>.
+/// </summary>
+public sealed record Workload
+{
+    /// <summary>
+    /// Makes the commands; the checks after the faults, and the faults that write, use it, too. Its random source must decide
+    /// everything. <see langword="null"/>: commands for <see cref="TallyMachine"/>.
+    /// </summary>
+    public Func<Prng, byte[]>? Command { get; init; }
+
+    /// <summary>
+    /// Makes the queries, as <see cref="Command"/> does the commands, without which it is not allowed.
+    /// <see langword="null"/>: the state machine is asked nothing when the commands are your own.
+    /// </summary>
+    public Func<Prng, byte[]>? Query { get; init; }
+
+    /// <summary>
+    /// Creates, for each run, callers that remember their answers. They get half of the turns. Not allowed without
+    /// <see cref="Command"/>. Default: none.
+    /// </summary>
+    public Func<ISimCaller>? Caller { get; init; }
+
+    /// <summary>A workload without requests.</summary>
+    public static Workload None { get; } = new() { Gap = Duration.Zero };
+
+    /// <summary>Whether it keeps asking for something to be written.</summary>
+    internal bool Writes => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
+
+    /// <summary>Whether callers sometimes come in crowds, and their requests gather in batches and shared reads.</summary>
+    internal bool HasCrowds { get; init; }
+
+    /// <summary>Whether requests come as fast as <see cref="Gap"/> says only in waves, with few requests between them.</summary>
+    internal bool HasWaves { get; init; }
+
+    /// <summary>Time between two requests, on average; 0 for no requests. Default 50 ms.</summary>
+    public Duration Gap { get; init; } = Duration.Milliseconds(50);
+
+    /// <summary>How many of 1000 requests are reads. Default 200.</summary>
+    public int ReadsPerMille { get; init; } = 200;
+
+    /// <summary>How many of 1000 requests callers with sessions make. Default 0.</summary>
+    public int SessionsPerMille { get; init; }
+
+    /// <summary>How many callers have sessions. At least 1; default 3.</summary>
+    public int SessionClients { get; init; } = 3;
+
+    /// <summary>
+    /// Most bytes of a command. At least 8; default 64. One command in 32 is up to 64 times as long. Not used with
+    /// <see cref="Command"/>.
+    /// </summary>
+    public int PayloadBytesMax { get; init; } = 64;
+
+    /// <summary>A workload for a state machine of your own: about 20 requests a second, one in five of them a read.</summary>
+    /// <param name="command">Makes a command from random numbers, and from nothing else.</param>
+    /// <param name="query">Makes a query in the same way. Default: the state machine is asked nothing.</param>
+    public static Workload Of(Func<Prng, byte[]> command, Func<Prng, byte[]>? query = null)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        return new Workload { Command = command, Query = query };
+    }
+
+    /// <summary>
+    /// Throws <see cref="ArgumentOutOfRangeException"/> that names the value and the rule when a chance, a number or the gap is
+    /// out of range.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
+    {
+        Rule.RequireNotNegative(Gap, nameof(Gap));
+        Rule.RequirePerMille(ReadsPerMille, nameof(ReadsPerMille));
+        Rule.RequirePerMille(SessionsPerMille, nameof(SessionsPerMille));
+        Rule.Require(SessionClients >= 1, nameof(SessionClients), SessionClients, "must be at least 1");
+        Rule.Require(PayloadBytesMax >= sizeof(ulong), nameof(PayloadBytesMax), PayloadBytesMax, "must be at least 8");
+        Rule.Require(Query is null || Command is not null, nameof(Query), "alone", "must be set together with Command");
+        Rule.Require(Caller is null || Command is not null, nameof(Caller), "alone", "must be set together with Command");
+    }
+
+    /// <summary>The same, with the values of another one where this one has the defaults.</summary>
+    internal Workload Over(Workload other)
+    {
+        Workload usual = new();
+        return this with
+        {
+            Gap = Gap == usual.Gap ? other.Gap : Gap,
+            ReadsPerMille = ReadsPerMille == usual.ReadsPerMille ? other.ReadsPerMille : ReadsPerMille,
+            SessionsPerMille = SessionsPerMille == usual.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
+            SessionClients = SessionClients == usual.SessionClients ? other.SessionClients : SessionClients,
+            HasCrowds = other.HasCrowds,
+            HasWaves = Gap == usual.Gap && other.HasWaves,
+        };
+    }
+}
+
+/// <summary>Makes the requests of a workload: what the n-th is follows from the seed and n alone.</summary>
+internal sealed class WorkloadDriver(SimWorld world, Workload workload)
+{
+    // Enough for checkers that need some writes, and cheap to simulate.
+    private static readonly Duration _easyGap = Duration.Milliseconds(160);
+
+    // A steady load costs most of a run's time, and shows little that a wave does not.
+    private const ulong WavePeriod = 65;
+    private const ulong WaveRequests = 40;
+
+    // The part of a request's draw that belongs to the client with a session, or to the caller of a shared read.
+    private const int ClientPart = 0;
+    private const int ReaderPart = 1;
+    private const int CallerPart = 2;
+    private const int RarePart = 9;
+
+    private readonly Draw _draw = Draw.Of(world.Seed, Concern.Workload);
+    private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
+        .Select(_ => new SessionClient(world))
+        .ToArray();
+
+    private readonly Crowds _crowds = new(world.Seed, workload.HasCrowds);
+    private readonly Lookup<ServerRequest, SharedReaders> _questions = new();
+    private readonly WatchClient[] _readers = [new(world), new(world)];
+    private readonly RareRequests _rare = new(world);
+    private ISimCaller? _caller;
+    private ulong _count;
+    private bool _isEased;
+    private bool _isStopped;
+
+    private Duration Gap => (_isEased || (workload.HasWaves && _count % WavePeriod >= WaveRequests)) && workload.Gap < _easyGap
+        ? _easyGap
+        : workload.Gap;
+
+    public void Begin()
+    {
+        world.Commands.AsCaller(() => _caller = world.Commands.MakeCaller());
+        if (workload.Gap > Duration.Zero)
+        {
+            Schedule();
+        }
+    }
+
+    /// <summary>Callers ask for little from now on.</summary>
+    public void Ease() => _isEased = true;
+
+    public void Stop()
+    {
+        _isStopped = world.Callers.HaveStopped = true;
+        Array.ForEach(_clients, static client => client.Leave());
+    }
+
+    /// <summary>Lets the callers check what must happen after the faults.</summary>
+    public void Finish() => world.Commands.AsCaller(() => _caller?.Finish(world));
+
+    public void Next()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        Draw draw = _draw.At(_count);
+        Draw kind = _crowds.KindOf(_count) ?? draw;
+        int? chosen = Choose(_crowds.Of(_count) ?? draw);
+        if (world.Course.Stage?.Teller is { } teller && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        {
+            teller.WriteSent(chosen);
+        }
+
+        if (chosen is int server && world.Filter.Begins(Decision.Request(_count)))
+        {
+            if (_caller is { } caller && draw.PerMille(WorkloadKey.IsCaller, 500))
+            {
+                ActAs(caller, server, draw);
+            }
+            else if (kind.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
+            {
+                _clients[kind.Below(WorkloadKey.Client, _clients.Length)].Act(draw.At(ClientPart), server, () => Payload(draw));
+            }
+            else
+            {
+                Call(server, Make(kind, draw), draw);
+            }
+
+            if (world.Checkers.Watches is { HasEvents: true } && world.IsUp(server))
+            {
+                _readers[draw.Below(WorkloadKey.Reader, _readers.Length)].Act(draw.At(ReaderPart), server);
+            }
+
+            _rare.Act(draw.At(RarePart), server, Gap);
+            world.Filter.Follows(null);
+        }
+
+        Schedule();
+    }
+
+    private void Call(int server, ServerRequest request, Draw draw)
+    {
+        if (!workload.HasCrowds || request is ProposeRequest or QueryRequest)
+        {
+            world.Calls.CallAsProgram(server, request);
+            return;
+        }
+
+        if (!_questions.TryFind(request, out SharedReaders readers))
+        {
+            _questions[request] = readers = new SharedReaders(world, request);
+        }
+
+        readers.Read(draw.At(ClientPart), server);
+    }
+
+    private void ActAs(ISimCaller caller, int server, Draw draw) =>
+        world.Commands.AsCaller(() => caller.Act(world, server, new Prng(draw.At(CallerPart).Key)));
+
+    private void Schedule()
+    {
+        _count++;
+        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _crowds.GapBefore(_count, Gap));
+        world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
+    }
+
+    // The first that is up from a random one on; null when all are down.
+    private int? Choose(Draw draw)
+    {
+        int first = draw.Below(WorkloadKey.Server, world.ServerCount);
+        for (int i = 0; i < world.ServerCount; i++)
+        {
+            int server = (first + i) % world.ServerCount;
+            if (world.IsUp(server))
+            {
+                return server;
+            }
+        }
+
+        return null;
+    }
+
+    private ServerRequest Make(Draw kind, Draw draw)
+    {
+        if (kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        {
+            bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
+            byte[] question = new byte[sizeof(ulong)];
+            BinaryPrimitives.WriteUInt64LittleEndian(question, _count);
+            return kind.Below(WorkloadKey.Read, 6) switch
+            {
+                0 => new GetRaftConfigurationRequest(stale),
+                1 => new GetAutopilotConfigRequest(stale),
+                2 => new GetAutopilotHealthRequest(),
+                _ => new QueryRequest(question, stale),
+            };
+        }
+
+        return new ProposeRequest(Payload(draw));
+    }
+
+    private byte[] Payload(Draw draw)
+    {
+        int longest = workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
+        byte[] payload = new byte[sizeof(ulong) + draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1))];
+
+        // Every command is unique, so its bytes identify it.
+        BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
+        return payload;
+    }
+
+    // The keys of one request.
+    private static class WorkloadKey
+    {
+        public const ushort Gap = 1;
+        public const ushort Server = 2;
+        public const ushort IsRead = 3;
+        public const ushort IsStale = 4;
+        public const ushort Read = 5;
+        public const ushort IsLong = 6;
+        public const ushort Length = 7;
+        public const ushort HasSession = 8;
+        public const ushort Client = 9;
+        public const ushort Reader = 10;
+        public const ushort IsCaller = 11;
+    }
+}

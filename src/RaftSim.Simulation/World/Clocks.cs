@@ -1,0 +1,88 @@
+namespace RaftSim.Simulation;
+
+/// <summary>The clocks of servers: how fast or slow they run, and how wrong their wall clocks are.</summary>
+internal sealed class Clocks(SimWorld world)
+{
+    // The upper limit for the origins of clocks: about 116 days, which is longer than any run takes.
+    private const ulong ClockOriginMax = 10_000_000_000_000_000;
+
+    /// <summary>Gives a new incarnation of a server its clock.</summary>
+    public void StartClock(SimServer server)
+    {
+        Draw clock = Draw.Of(world.Seed, Concern.Clock).At(server.Number).At(server.Incarnation);
+        int drift = DriftOf(server, clock);
+        if (drift != 0)
+        {
+            world.Faults.Fired(FaultKind.Drift);
+        }
+
+        server.Clock = new SimClock(world.Timeline.Now, (long)clock.Below(ClockKey.Origin, ClockOriginMax), drift);
+    }
+
+    public Duration SkewOf(int server)
+    {
+        if (world.Options.WallSkewMax == Duration.Zero)
+        {
+            return Duration.Zero;
+        }
+
+        world.Faults.Fired(FaultKind.Skew);
+        return Draw.Of(world.Seed, Concern.Clock).At(server).Between(
+            ClockKey.Skew, world.Options.WallSkewMax * -1, world.Options.WallSkewMax);
+    }
+
+    /// <summary>Lets the wall clock of a server jump. A running server follows it at once, as in the runtime.</summary>
+    public void JumpWallClock(int server, Duration by)
+    {
+        SimServer corrected = world.Servers[server];
+        corrected.WallSkew += by;
+        world.Say(corrected, $"has a wall clock that jumps by {by.Rounded()}");
+        if (corrected.Node is { } node)
+        {
+            corrected.WallClockOrigin += by;
+            EventLoop.Guard(corrected, () => node.SetWallClock(corrected.WallClockOrigin));
+            world.Watched(() => world.Checkers.Health?.Corrected(server, by));
+        }
+    }
+
+    /// <summary>
+    /// Lets servers, callers and the network stand still for a time, with their clocks stopped. Only the script goes on.
+    /// </summary>
+    public void Sleep(Duration span)
+    {
+        world.Timeline.Postpone(span.Nanos, except: SimEventKind.FaultEnd);
+        world.Callers.Slept += span;
+        foreach (SimServer server in world.Servers)
+        {
+            server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };
+            server.DeadlineAt += server.DeadlineAt == long.MaxValue ? 0 : span.Nanos;
+        }
+    }
+
+    // Half of the clocks are as fast or as slow as permitted, because bounds are most likely broken at their limits.
+    private int DriftOf(SimServer server, Draw clock)
+    {
+        int max = world.Options.DriftPpmMax;
+        Draw all = Draw.Of(world.Seed, Concern.Clock);
+        if (server.Options.ReadLease && all.PerMille(ClockKey.HasOneSlow, 500))
+        {
+            // Leases depend on the clocks. The worst case for them is a slow clock among fast ones.
+            return all.Below(ClockKey.Slow, world.ServerCount) == server.Number ? -max : max;
+        }
+
+        int edge = clock.PerMille(ClockKey.IsFast, 500) ? max : -max;
+        return clock.PerMille(ClockKey.IsExtreme, 500) ? edge : clock.Below(ClockKey.Drift, (2 * max) + 1) - max;
+    }
+
+    // The keys of the clocks: of all together, of a server, and of one incarnation of it.
+    private static class ClockKey
+    {
+        public const ushort Origin = 1;
+        public const ushort Drift = 2;
+        public const ushort Skew = 3;
+        public const ushort IsExtreme = 4;
+        public const ushort IsFast = 5;
+        public const ushort HasOneSlow = 6;
+        public const ushort Slow = 7;
+    }
+}

@@ -1,0 +1,121 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Copies of data folders that run beside their originals, as when a running machine is cloned. They are extra servers
+/// with numbers after all others. Faults, callers and the rules of liveness skip them.
+/// </summary>
+internal sealed class Copies(SimWorld world)
+{
+    // The number is limited because checkers keep data for each copy.
+    private const int CopiesMax = 8;
+
+    private readonly List<SimServer> _copies = [];
+
+    /// <summary>All copies, including those that are gone.</summary>
+    public IReadOnlyList<SimServer> Made => _copies;
+
+    /// <inheritdoc cref="SimWorld.CopyDisk"/>
+    public int CopyDisk(int server, bool isInPlace = false)
+    {
+        Rule.RequireServer(server, world.Servers.Length, nameof(server));
+        if (_copies.Count == CopiesMax)
+        {
+            throw new InvalidOperationException($"a world has at most {CopiesMax} copies");
+        }
+
+        SimServer original = world.Servers[server];
+        int number = world.PlaceCount;
+        ServerAddress address = new($"copy{_copies.Count + 1}:4647");
+        ListedPeer own = new($"s{number}", address);
+        ServerOptions options = original.Options with
+        {
+            Address = address,
+            Peers = isInPlace || original.Options.Join.Count > 0
+                ? [.. original.Options.Peers.Select(peer => peer.Address == original.Options.Address ? own : peer)]
+                : [.. original.Options.Peers, own],
+        };
+        SimServer copy = world.Processes.NewServer(number, options);
+        copy.Code.IsNewInstalled = original.Code.RunsNew;
+        _copies.Add(copy);
+        world.Network.Connect(address);
+        world.Record?.Joined(number);
+        Draw draw = Draw.Of(world.Seed, Concern.Disk).At(server).At(Disks.DiskKey.Copy).At(number);
+        copy.Disk.CopyFrom(original.Disk, draw.Stream());
+        world.StateFolders.CopyStateFolder(original, copy);
+        world.Faults.Fired(FaultKind.CopiedDisk);
+        world.Say(copy, $"is a copy of s{server} at {address}");
+        world.Restart(number);
+        return number;
+    }
+
+    /// <inheritdoc cref="SimWorld.EndCopy"/>
+    public void EndCopy(int copy)
+    {
+        if (!world.IsCopy(world.ServerOf(copy, nameof(copy)).Number))
+        {
+            throw new ArgumentException($"server {copy} is not a copy", nameof(copy));
+        }
+
+        if (world.IsHere(copy))
+        {
+            world.Membership.Retire(copy);
+        }
+    }
+
+    /// <summary>Takes all copies away for good.</summary>
+    public void EndCopies()
+    {
+        foreach (SimServer copy in _copies)
+        {
+            EndCopy(copy.Number);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether one more copy can run beside a server. A copy that lists half of the voters or fewer, and itself
+    /// in place of its original, could not be distinguished from a server that has moved.
+    /// </summary>
+    public bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax
+        && world.IsHere(server)
+        && world.Servers[server].Doom == PendingDiskLoss.None
+        && world.Servers[server].StateFolder is not { CanBeCopied: false }
+        && world.Servers[server].Status.Configuration.VoterCount > (isInPlace ? 2 : 1);
+
+    public bool IsCopyAt(ServerAddress address)
+    {
+        foreach (SimServer copy in _copies)
+        {
+            if (copy.Options.Address == address)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // Ends a copy when a configuration contains its address. Otherwise the copy would become the server, and the
+    // original its copy.
+    public void EndAdopted(in ServerObservation seen)
+    {
+        if (_copies.Count == 0 || (seen.Changes & RaftChanges.Configuration) == RaftChanges.None)
+        {
+            return;
+        }
+
+        foreach (ConfiguredServer member in seen.Now.Configuration.Servers)
+        {
+            foreach (SimServer copy in _copies)
+            {
+                if (copy.Options.Address == member.Address)
+                {
+                    EndCopy(copy.Number);
+                }
+            }
+        }
+    }
+}

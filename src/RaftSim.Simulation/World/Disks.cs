@@ -1,0 +1,313 @@
+using RaftSim.Simulation.Crashes;
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Disk operations one by one, crashes at a chosen one, and faults that a script, or the fault injector, can cause in a disk.
+/// Unless noted otherwise, the faults also work while the server is down.
+/// </summary>
+internal sealed class Disks(SimWorld world)
+{
+    /// <summary>Called for every disk operation, so that the operations can be listed.</summary>
+    public Action<DiskStep>? DiskSteps { get; set; }
+
+    /// <inheritdoc cref="SimWorld.DiskOperations"/>
+    public long DiskOperations(int server) => world.ServerOf(server).DiskOperations;
+
+    /// <inheritdoc cref="SimWorld.CrashAt"/>
+    public void CrashAt(CrashPoint point, Duration downtime)
+    {
+        SimServer server = world.ServerOf(point.Server, nameof(point));
+        if (point.Operation <= server.DiskOperations)
+        {
+            throw new ArgumentException(
+                $"server {server.Number} is past operation {point.Operation} of its disk", nameof(point));
+        }
+
+        server.CrashPoint = point;
+        server.Downtime = downtime;
+    }
+
+    /// <summary>Crashes a server right before the next sync of its disk, and calls <paramref name="onEffect"/> then.</summary>
+    public void CrashBeforeSync(int server, SimDiskCrash loss, Action onEffect)
+    {
+        world.Servers[server].CrashBeforeSync = (loss, onEffect);
+        world.Say(world.Servers[server], "will crash before the next sync of its disk");
+    }
+
+    public void CompleteDisk(SimServer server, in SimEvent next)
+    {
+        ulong wake = (ulong)next.Slot;
+        if (!server.Disk.TryPeek(wake, out DiskOp op))
+        {
+            return;
+        }
+
+        server.DiskOperations++;
+        if (server.CrashBeforeSync is { } crash && op.Kind is DiskOpKind.Sync or DiskOpKind.SyncDirectory)
+        {
+            crash.OnEffect();
+            server.CrashPoint = new(server.Number, server.DiskOperations, CrashMoment.Before, crash.Loss);
+        }
+
+        CrashPoint? point = server.CrashPoint is { } set && set.Operation == server.DiskOperations ? set : null;
+        if (point is { Moment: CrashMoment.Before } before)
+        {
+            world.Loop.Note(next, Describe(op, default));
+            CrashNow(server, before);
+            return;
+        }
+
+        if (point is { Moment: CrashMoment.Failure })
+        {
+            server.CrashPoint = null;
+            bool isSync = op.Kind is DiskOpKind.Sync or DiskOpKind.SyncDirectory;
+            server.Disk.FailNext(isSync ? SimDiskFault.SyncFailure : SimDiskFault.Failure);
+        }
+
+        bool hadUnsynced = DiskSteps is not null && server.Disk.HasUnsynced;
+        server.Disk.TryComplete(wake, out DiskCompletion completion);
+        world.Loop.Note(next, Describe(op, completion));
+        if (!world.IsCopy(server.Number))
+        {
+            world.Checkers.States.Operated(server.Number, op.Kind, op.File);
+        }
+
+        DiskSteps?.Invoke(new(server.Number, server.DiskOperations, op, hadUnsynced, server.Disk.HasUnsynced));
+        if (point is { Moment: CrashMoment.After } after)
+        {
+            CrashNow(server, after);
+            return;
+        }
+
+        TakeDisk(server, completion);
+    }
+
+    /// <summary>
+    /// Crashes a server after a number of further disk operations, unless it stops before; <paramref name="onEffect"/> is
+    /// called then.
+    /// </summary>
+    public void CrashAtIo(int server, int operations, Action? onEffect = null)
+    {
+        world.At(server).CrashAtIo = operations;
+        world.At(server).CrashAtIoEffect.Set(onEffect);
+        world.Say(world.At(server), $"will crash after {operations} more operations of its disk");
+    }
+
+    public void ScheduleDisk(SimServer server, ulong wake, Duration delay)
+    {
+        server.DiskWake = checked((int)wake);
+        Duration span = (delay * server.DiskSlowness) + server.DiskStall;
+        server.SlowDiskEffect.Fire();
+        if (server.DiskStall > Duration.Zero)
+        {
+            server.StalledDiskEffect.Fire();
+            server.DisturbedAt = Math.Max(server.DisturbedAt, world.Timeline.Now + span.Nanos);
+            server.DiskStall = Duration.Zero;
+        }
+
+        world.Timeline.Schedule(world.Timeline.Now + span.Nanos, SimEventKind.Disk, server.Number, 0, server.DiskWake);
+    }
+
+    /// <inheritdoc cref="SimWorld.SlowDisk"/>
+    public void SlowDisk(int server, int times)
+    {
+        SimServer slow = world.ServerOf(server);
+        RequireTimes(times);
+        slow.DiskSlowness = times;
+        slow.SlowDiskEffect.Set(times > 1 ? world.Once(FaultKind.SlowDisk) : null);
+        world.Processes.Disturb(slow);
+        if (times == 1)
+        {
+            // Completes an operation that has begun slowly. The event of its later completion will find nothing to do.
+            world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskWake);
+        }
+
+        world.Say(slow, $"has a disk that takes {times} times as long");
+    }
+
+    /// <inheritdoc cref="SimWorld.FillDisk"/>
+    public void FillDisk(int server, bool isFull)
+    {
+        SimServer full = world.ServerOf(server);
+        full.Disk.IsFull = isFull;
+        full.FullDiskEffect.Set(isFull ? world.Once(FaultKind.FullDisk) : null);
+        world.Processes.Disturb(full);
+        world.Say(full, isFull ? "has a full disk" : "has free disk space again");
+    }
+
+    /// <inheritdoc cref="SimWorld.StallDisk"/>
+    public void StallDisk(int server, Duration span)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(span.Nanos, 0, nameof(span));
+        SimServer stalled = world.ServerOf(server);
+        stalled.DiskStall = span;
+        stalled.StalledDiskEffect.Set(world.Once(FaultKind.StalledDisk));
+        world.Say(stalled, $"has a disk that stalls for {span.Rounded()}");
+        world.Processes.Disturb(stalled);
+    }
+
+    /// <inheritdoc cref="SimWorld.FailNext"/>
+    public void FailNext(int server, SimDiskFault fault)
+    {
+        if (fault is not (SimDiskFault.SyncFailure or SimDiskFault.Failure or SimDiskFault.SyncLie or SimDiskFault.Misdirected
+            or SimDiskFault.WriteTorn))
+        {
+            throw new ArgumentException($"{fault} does not apply to disk operations", nameof(fault));
+        }
+
+        SimServer failing = world.ServerOf(server);
+        if (failing.IsUp && failing.Doom == PendingDiskLoss.None)
+        {
+            failing.Disk.FailNext(fault);
+            world.Say(failing, $"will have the fault {fault} in its next disk operation");
+            bool isLost = fault is SimDiskFault.SyncLie or SimDiskFault.Misdirected;
+            failing.Doom = isLost ? PendingDiskLoss.Lost : PendingDiskLoss.None;
+        }
+    }
+
+    /// <inheritdoc cref="SimWorld.Rot"/>
+    public void Rot(int server) => Rot(
+        server, Draw.Of(world.Seed, Concern.Disk).At(server).At(DiskKey.Rot).At((ulong)DiskOperations(server)).Stream());
+
+    public void Rot(int server, Prng prng)
+    {
+        SimServer rotten = world.Servers[server];
+        if (rotten.Doom == PendingDiskLoss.None && rotten.Disk.Rot(prng))
+        {
+            rotten.Doom = PendingDiskLoss.Rotten;
+            rotten.RottenSince = rotten.Incarnation;
+            world.Faults.Fired(FaultKind.BitRot);
+            world.Say(rotten, "has bit rot on its disk");
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a disk must be given up. A disk on which the requested fault has not occurred yet is good again.
+    /// </summary>
+    public bool EndDoom(int server)
+    {
+        SimServer doomed = world.Servers[server];
+        if (doomed.Doom == PendingDiskLoss.Lost && doomed.Disk.IsArmed)
+        {
+            doomed.Disk.FailNext(null);
+            doomed.Doom = PendingDiskLoss.None;
+        }
+
+        return doomed.Doom != PendingDiskLoss.None;
+    }
+
+    /// <summary>Ends all faults of a disk, including those that have not struck yet.</summary>
+    public void Mend(SimServer server)
+    {
+        SlowDisk(server.Number, 1);
+        FillDisk(server.Number, isFull: false);
+        server.CrashAtIo = 0;
+        server.CrashBeforeSync = null;
+        server.DiskStall = Duration.Zero;
+        server.StalledDiskEffect.Set(null);
+        server.Disk.Calm();
+    }
+
+    public void ReplaceDisk(SimServer server)
+    {
+        server.Disk.Wipe();
+        world.StateFolders.WipeStateFolder(server);
+        server.DiskId = default;
+        world.Addresses.Enlist(server.Number);
+        server.Doom = PendingDiskLoss.None;
+        world.Say(server, "is wiped");
+    }
+
+    public void NoteDisk(SimServer server, SimDiskFault fault)
+    {
+        FaultKind? kind = fault switch
+        {
+            SimDiskFault.WriteLost => FaultKind.UnsyncedLoss,
+            SimDiskFault.WriteTorn => FaultKind.TornWrite,
+            SimDiskFault.SyncFailure => FaultKind.FailedSync,
+            SimDiskFault.Failure => FaultKind.FailedIo,
+            SimDiskFault.SyncLie => FaultKind.LyingSync,
+            SimDiskFault.Misdirected => FaultKind.MisdirectedWrite,
+            _ => null,
+        };
+        server.HasDiskFailed |= fault is SimDiskFault.SyncFailure or SimDiskFault.Failure;
+        if (kind is { } fired)
+        {
+            world.Faults.Fired(fired);
+        }
+        else if (fault == SimDiskFault.Full)
+        {
+            server.FullDiskEffect.Fire();
+        }
+    }
+
+    public static void RequireTimes(int times)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(times, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(times, Links.TimesMax);
+    }
+
+    // Includes the written bytes, so that a run that writes something else has another hash.
+    private ulong Describe(in DiskOp op, in DiskCompletion completion)
+    {
+        ulong gist = Prng.Hash(op.Ticket, ((ulong)op.Kind << 8) | (ulong)completion.Status);
+        gist = Prng.Hash(gist, (ulong)(op.Offset ^ (op.Length << 32)));
+        gist = Prng.Hash(gist, (ulong)completion.Length);
+        return op.Kind == DiskOpKind.Write && world.Has(Profile.Checked) ? TraceHash.Of(op.Data.Span, gist) : gist;
+    }
+
+    private void CrashNow(SimServer server, CrashPoint point)
+    {
+        server.CrashPoint = null;
+        if (server.IsUp)
+        {
+            world.Processes.Stop(server, $"crashes; unsynced data: {point.Loss}");
+        }
+
+        Draw draw = Draw.Of(world.Seed, Concern.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);
+        server.Disk.CrashAtOnce(draw.At((ulong)point.Operation).Stream(), point.Loss);
+        world.Faults.Fired(FaultKind.CrashAtIo);
+        if (server.Doom == PendingDiskLoss.Lost)
+        {
+            ReplaceDisk(server);
+        }
+
+        world.Processes.RestartLater(server);
+    }
+
+    private void TakeDisk(SimServer server, in DiskCompletion completion)
+    {
+        if (server.CrashAtIo == 1 || server.Disk.IsTearing)
+        {
+            // The operation was carried out, but the server does not learn of it.
+            if (server.CrashAtIo == 1)
+            {
+                world.Faults.Fired(FaultKind.CrashAtIo);
+                server.CrashAtIoEffect.Fire();
+            }
+
+            world.Crash(server.Number, server.Disk.IsTearing ? SimDiskCrash.Tear : SimDiskCrash.Any);
+            world.Processes.RestartLater(server);
+            return;
+        }
+
+        // A server that starts on a full disk cannot begin anything. It reports that a little later, when there may be
+        // space again.
+        server.HasDiskFailed |= completion.Status == DiskStatus.Full && !server.IsObserved;
+        server.CrashAtIo -= server.CrashAtIo > 0 ? 1 : 0;
+        world.Loop.Take(server, Server.ServerInput.DiskCompleted(completion));
+    }
+
+    // The parts of a disk's draws. The first three belong to one incarnation of its server. The others are numbered like the
+    // fourth and the fifth incarnation, because recorded seeds depend on that.
+    public static class DiskKey
+    {
+        public const ushort Crash = 1;
+        public const ushort Kill = 2;
+        public const ushort CrashAtPoint = 3;
+        public const ushort Rot = 4;
+        public const ushort Copy = 5;
+    }
+}

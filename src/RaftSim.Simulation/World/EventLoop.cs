@@ -1,0 +1,350 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>The event loop: carries out one event after the other, and stops at the first violation.</summary>
+internal sealed class EventLoop(SimWorld world)
+{
+    // Even hundreds of simultaneous requests cause only a few thousand events.
+    private const int EventsOfMomentMax = 100_000;
+
+    private long _moment;
+    private int _eventsOfMoment;
+    private long _events;
+
+    /// <inheritdoc cref="SimWorld.Events"/>
+    public long Events => _events;
+
+    /// <summary>The broken rule that has ended the world, if any.</summary>
+    public Violation? Violation { get; private set; }
+
+    /// <inheritdoc cref="SimWorld.IsCancelled"/>
+    public Func<bool>? IsCancelled { get; set; }
+
+    /// <inheritdoc cref="SimWorld.RunFor"/>
+    public void RunFor(Duration span)
+    {
+        Rule.RequireNotNegative(span, nameof(span));
+        long until = checked(world.Timeline.Now + span.Nanos);
+        RequireIntact();
+        Watched(() =>
+        {
+            while (TryAdvance(until, out SimEvent next))
+            {
+                Dispatch(next);
+            }
+        });
+    }
+
+    /// <inheritdoc cref="SimWorld.RunUntil"/>
+    public bool RunUntil(Func<bool> condition, Duration limit)
+    {
+        ArgumentNullException.ThrowIfNull(condition);
+        Rule.RequireNotNegative(limit, nameof(limit));
+        long until = checked(world.Timeline.Now + limit.Nanos);
+        RequireIntact();
+        bool holds = condition();
+        Watched(() =>
+        {
+            while (!holds && TryAdvance(until, out SimEvent next))
+            {
+                Dispatch(next);
+                holds = condition();
+            }
+        });
+        return holds;
+    }
+
+    // Adds everything that matters to the hash: the time, the kind, the server, and a summary of the event.
+    public void Note(in SimEvent happened, ulong gist)
+    {
+        _events++;
+        if (world.Has(Profile.Checked))
+        {
+            world.Tracer.Mix(happened.Time);
+            world.Tracer.Mix(((ulong)happened.Kind << 32) | (uint)happened.Server);
+            world.Tracer.Mix(gist);
+        }
+    }
+
+    public void Take(SimServer server, in ServerInput input) => Take(server, new ReadOnlySpan<ServerInput>(in input));
+
+    /// <summary>Passes inputs to a server for one step, now or when it is no longer busy.</summary>
+    public void Take(SimServer server, ReadOnlySpan<ServerInput> inputs)
+    {
+        if (!server.IsUp)
+        {
+            return;
+        }
+
+        if (server.BusyUntil <= world.Timeline.Now && server.InboxCount == 0)
+        {
+            Step(server, inputs);
+            return;
+        }
+
+        foreach (ref readonly ServerInput input in inputs)
+        {
+            server.Enqueue(input);
+        }
+
+        ScheduleResume(server);
+    }
+
+    public void ScheduleResume(SimServer server)
+    {
+        server.Hold(world.Timeline.Now);
+        if (!server.IsResumeScheduled)
+        {
+            server.IsResumeScheduled = true;
+            world.Timeline.Schedule(server.BusyUntil, SimEventKind.Resume, server.Number, server.Incarnation);
+        }
+    }
+
+    public void Step(SimServer server, ReadOnlySpan<ServerInput> inputs)
+    {
+        server.Steps++;
+        world.Observer.NoteContacts(server, inputs);
+        try
+        {
+            server.Node!.Handle(inputs, server.TimeAt(world.Timeline.Now));
+        }
+        catch (Exception exception) when (exception is not (ViolationException or SimulationFailedException))
+        {
+            throw Thrown(server, exception);
+        }
+
+        Duration busy = server.StepTime(world.Options.StepMean);
+        if (busy > Duration.Zero)
+        {
+            Draw draw = Draw.Of(world.Seed, Concern.Pace).At(server.Number).At(server.Incarnation);
+            Duration spent = draw.At(server.Steps).Around(Draw.OnlyValue, busy);
+            server.BusyUntil = Math.Max(server.BusyUntil, world.Timeline.Now + spent.Nanos);
+        }
+
+        if (server.Failure is { } failure)
+        {
+            server.Failure = null;
+            world.Processes.Fall(server, failure);
+            return;
+        }
+
+        world.Checkers.Replies?.Stepped(server);
+
+        // The state of autopilot may have changed although that of Raft has not.
+        if (!world.Observer.TryObserve(server) && server.IsObserved)
+        {
+            world.Checkers.Health?.Look(server.Number, server.Status, server.Log);
+        }
+
+        if (server.IsObserved)
+        {
+            world.Record?.Stepped(server);
+            world.Checkers.Jobs?.Stepped(server);
+        }
+
+        if (server.Node!.IsReadyToStop)
+        {
+            world.Processes.EndProcess(server);
+            return;
+        }
+
+        ScheduleDeadline(server);
+    }
+
+    // Runs an action and reports a violation that occurs in it. The world must not be used after that.
+    public void Watched(Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (ViolationException violation)
+        {
+            Violation = new Violation(violation.Checker, world.Now, violation.Message);
+            world.Trace?.Write($"{world.Now} FAILED {violation.Checker}: {violation.Message}\n");
+            world.Trace?.Flush();
+            throw new SimulationFailedException(world.Result);
+        }
+    }
+
+    public static void Guard(SimServer server, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception exception) when (exception is not ViolationException)
+        {
+            throw Thrown(server, exception);
+        }
+    }
+
+    private bool TryAdvance(long until, out SimEvent next)
+    {
+        if (IsCancelled?.Invoke() == true)
+        {
+            throw new OperationCanceledException($"the run was cancelled after {world.Now.Rounded()}");
+        }
+
+        return world.Timeline.TryAdvance(until, out next);
+    }
+
+    private void Dispatch(in SimEvent next)
+    {
+        RequireThatTimePasses(next.Time);
+        world.Course.UnderFaults?.Look(next.Time);
+        world.Checkers.Reconnections?.Look(next.Time);
+        SimServer server = world.At(next.Server);
+        bool isCurrent = server.IsUp && server.Incarnation == next.Incarnation;
+        switch (next.Kind)
+        {
+            case SimEventKind.Deliver:
+                Deliver(server, next);
+                break;
+            case SimEventKind.Disk:
+                world.Disks.CompleteDisk(server, next);
+                break;
+            case SimEventKind.Restart when server.RestartAt == next.Time:
+                world.Restart(server.Number);
+                break;
+            case SimEventKind.Applied when isCurrent:
+                Note(next, 0);
+                IReadOnlyList<ServerInput> reports = CarryOut(server, next.Slot);
+                for (int i = 0; i < reports.Count; i++)
+                {
+                    Take(server, reports[i]);
+                }
+
+                break;
+            case SimEventKind.Deadline when isCurrent:
+                MeetDeadline(server, next);
+                break;
+            case SimEventKind.Resume when isCurrent:
+                Resume(server, next);
+                break;
+            case SimEventKind.Refused when isCurrent:
+                world.Processes.Refuse(server, next);
+                break;
+            case SimEventKind.Workload:
+                SimCallers.Guard(world.Course.Driver!.Next);
+                break;
+            case SimEventKind.Caller:
+                world.Callers.Run(next.Slot);
+                break;
+            case SimEventKind.Job:
+                world.Checkers.Jobs!.Next();
+                break;
+            case SimEventKind.Fault:
+                world.Course.Injector!.Strike(next.Slot);
+                break;
+            case SimEventKind.FaultEnd:
+                world.Course.Injector!.Due(next.Slot);
+                break;
+        }
+    }
+
+    private void Deliver(SimServer server, in SimEvent next)
+    {
+        if (world.Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp
+            && world.Versions.ReleaseOf(server)?.TryReduce(ref envelope) != false)
+        {
+            Note(next, ((ulong)from << 32) | (uint)next.Slot);
+            world.Tracer.TellMessage(server, from, envelope);
+            Take(server, ServerInput.Received(envelope));
+        }
+    }
+
+    // A server that always has more to do at the same moment would keep the world there forever.
+    private void RequireThatTimePasses(long time)
+    {
+        _eventsOfMoment = time == _moment ? _eventsOfMoment + 1 : 0;
+        _moment = time;
+        if (_eventsOfMoment > EventsOfMomentMax)
+        {
+            throw new ViolationException(
+                "time-passes", $"more than {EventsOfMomentMax} events at one instant: virtual time does not advance");
+        }
+    }
+
+    private IReadOnlyList<ServerInput> CarryOut(SimServer server, int slot)
+    {
+        try
+        {
+            if (slot != 0)
+            {
+                return server.Apply!.FinishQuery(slot);
+            }
+
+            return server.Apply!.Machine is IDiskStateMachine machine
+                ? world.StateFolders.CarryOutOnDisk(server, machine)
+                : server.Apply.CarryOut();
+        }
+        catch (Exception exception) when (exception is not ViolationException)
+        {
+            throw Thrown(server, exception);
+        }
+    }
+
+    private static ViolationException Thrown(SimServer server, Exception exception) =>
+        new("no-exceptions", $"server {server.Number} threw {exception}");
+
+    private void Resume(SimServer server, in SimEvent next)
+    {
+        server.IsResumeScheduled = false;
+        if (server.BusyUntil > world.Timeline.Now)
+        {
+            ScheduleResume(server);
+            return;
+        }
+
+        Note(next, (ulong)server.InboxCount);
+        Step(server, server.Inbox);
+        server.ClearInbox();
+    }
+
+    private void MeetDeadline(SimServer server, in SimEvent next)
+    {
+        if (server.DeadlineAt != next.Time)
+        {
+            // An earlier deadline has replaced this one, or it was met already.
+            return;
+        }
+
+        server.DeadlineAt = long.MaxValue;
+        if (server.Node!.NextDeadline > server.TimeAt(world.Timeline.Now))
+        {
+            ScheduleDeadline(server);
+        }
+        else if (server.BusyUntil > world.Timeline.Now || server.InboxCount > 0)
+        {
+            ScheduleResume(server);
+        }
+        else
+        {
+            Note(next, 0);
+            Step(server, []);
+        }
+    }
+
+    // Usually a deadline moves on before it is met, so only one that comes sooner needs an event of its own.
+    private void ScheduleDeadline(SimServer server)
+    {
+        long due = server.Clock.WhenShows(server.Node!.NextDeadline);
+        due = Math.Max(due, world.Timeline.Now);
+        if (due < server.DeadlineAt && due != long.MaxValue)
+        {
+            server.DeadlineAt = due;
+            world.Timeline.Schedule(due, SimEventKind.Deadline, server.Number, server.Incarnation);
+        }
+    }
+
+    private void RequireIntact()
+    {
+        if (Violation is not null)
+        {
+            throw new SimulationFailedException(world.Result);
+        }
+    }
+}

@@ -1,0 +1,188 @@
+namespace RaftSim.Simulation;
+
+/// <summary>Splits, cuts and slowdowns of the network.</summary>
+internal sealed class Links(SimWorld world)
+{
+    private int _splits;
+
+    public const int TimesMax = 1_000_000;
+
+    public const int BytesPerSecondMin = 100;
+
+    private readonly SortedSet<(FaultKind Kind, int From, int To)> _handicaps = [];
+
+    /// <inheritdoc cref="SimWorld.SlowLink"/>
+    public void SlowLink(int from, int to, int times)
+    {
+        RequireLink(from, to);
+        Disks.RequireTimes(times);
+        world.Network.Slow(from, to, times, times > 1 ? world.Once(FaultKind.SlowLink) : null);
+        Handicap(FaultKind.SlowLink, from, to, times > 1, $"takes {times} times as long");
+    }
+
+    /// <inheritdoc cref="SimWorld.LimitLink"/>
+    public void LimitLink(int from, int to, int? bytesPerSecond)
+    {
+        RequireLink(from, to);
+        int least = bytesPerSecond ?? BytesPerSecondMin;
+        ArgumentOutOfRangeException.ThrowIfLessThan(least, BytesPerSecondMin, nameof(bytesPerSecond));
+        world.Network.Limit(from, to, bytesPerSecond, bytesPerSecond is null ? null : world.Once(FaultKind.Bandwidth));
+        Handicap(FaultKind.Bandwidth, from, to, bytesPerSecond is not null, $"carries {bytesPerSecond} bytes per second");
+    }
+
+    /// <inheritdoc cref="SimWorld.StallBulk"/>
+    public void StallBulk(int from, int to, bool isStalled)
+    {
+        RequireLink(from, to);
+        world.Network.StallBulk(from, to, isStalled, isStalled ? world.Once(FaultKind.BulkStall) : null);
+        Handicap(FaultKind.BulkStall, from, to, isStalled, "blocks bulk traffic");
+    }
+
+    /// <inheritdoc cref="SimWorld.CutLink"/>
+    public void CutLink(int one, int other)
+    {
+        RequireLink(one, other);
+        Action onEffect = world.Once(FaultKind.CutLink);
+        world.Network.Block(one, other, onEffect);
+        world.Network.Block(other, one, onEffect);
+        world.Say($"s{one} and s{other} cannot reach each other");
+    }
+
+    /// <inheritdoc cref="SimWorld.MendLink"/>
+    public void MendLink(int one, int other)
+    {
+        RequireLink(one, other);
+        world.Network.Unblock(one, other);
+        world.Network.Unblock(other, one);
+        world.Processes.Disturb(world.At(one));
+        world.Processes.Disturb(world.At(other));
+        world.Say($"s{one} and s{other} can reach each other again");
+    }
+
+    /// <inheritdoc cref="SimWorld.ResetLink"/>
+    public void ResetLink(int one, int other)
+    {
+        RequireLink(one, other);
+        world.Network.Reset(one, other, world.Once(FaultKind.ConnectionReset));
+        world.Say($"connection between s{one} and s{other} breaks");
+    }
+
+    /// <summary>Adds a time to every message between two servers, in both directions. Zero ends it.</summary>
+    public void DelayLink(int one, int other, Duration oneWay)
+    {
+        foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(one, other), (other, one)])
+        {
+            world.Network.Delay(from, to, oneWay);
+            Handicap(FaultKind.Delay, from, to, oneWay > Duration.Zero, $"takes {oneWay} longer");
+        }
+    }
+
+    /// <inheritdoc cref="SimWorld.Partition"/>
+    public void Partition(params ReadOnlySpan<int> side)
+    {
+        foreach (int server in side)
+        {
+            world.ServerOf(server, nameof(side));
+        }
+
+        Split(side, world.Once(FaultKind.Partition));
+    }
+
+    /// <inheritdoc cref="SimWorld.Block"/>
+    public void Block(int from, int to)
+    {
+        world.Network.Block(
+            world.ServerOf(from, nameof(from)).Number, world.ServerOf(to, nameof(to)).Number, world.Once(FaultKind.OneWay));
+        world.Say($"nothing from s{from} reaches s{to}");
+    }
+
+    /// <inheritdoc cref="SimWorld.Isolate"/>
+    public void Isolate(int server)
+    {
+        world.Network.Split([world.ServerOf(server).Number], world.Once(FaultKind.Isolate));
+        world.Say($"s{server} is cut off");
+    }
+
+    /// <inheritdoc cref="SimWorld.Heal"/>
+    public void Heal()
+    {
+        world.Network.Heal();
+        EndHandicaps();
+        world.Processes.NoteDisturbed();
+        world.Say("network heals");
+    }
+
+    /// <summary>
+    /// Splits the network; returns the number of the split, which is needed to end it. <paramref name="onEffect"/> is
+    /// called when the split first stops a message.
+    /// </summary>
+    public int Split(ReadOnlySpan<int> side, Action onEffect)
+    {
+        world.Network.Split(side, onEffect);
+        world.Say($"network splits: {string.Join(' ', side.ToArray().Select(server => $"s{server}"))} on one side");
+        return ++_splits;
+    }
+
+    /// <summary>Ends a split, unless there has been another one since.</summary>
+    public void Rejoin(int split)
+    {
+        if (split == _splits)
+        {
+            world.Network.Join();
+            world.Processes.NoteDisturbed();
+            world.Say("network partition ends");
+        }
+    }
+
+    public void Impair(ReadOnlySpan<int> servers, bool isCut)
+    {
+        foreach (int server in servers)
+        {
+            world.At(server).Impairments++;
+            world.At(server).HiddenImpairments += isCut ? 0 : 1;
+        }
+    }
+
+    public void Recover(ReadOnlySpan<int> servers, bool isCut)
+    {
+        foreach (int server in servers)
+        {
+            world.At(server).Impairments--;
+            world.At(server).HiddenImpairments -= isCut ? 0 : 1;
+            world.Processes.Disturb(world.At(server));
+        }
+    }
+
+    // Records faults that are not visible as cut links, for the checkers that judge whether any server is left out.
+    private void Handicap(FaultKind kind, int from, int to, bool isOn, string what)
+    {
+        if (isOn && _handicaps.Add((kind, from, to)))
+        {
+            Impair([from, to], isCut: false);
+        }
+        else if (!isOn && _handicaps.Remove((kind, from, to)))
+        {
+            Recover([from, to], isCut: false);
+        }
+
+        world.Say($"link s{from}>s{to} {(isOn ? what : "is back to normal")}");
+    }
+
+    private void EndHandicaps()
+    {
+        foreach ((_, int from, int to) in _handicaps)
+        {
+            Recover([from, to], isCut: false);
+        }
+
+        _handicaps.Clear();
+    }
+
+    private void RequireLink(int from, int to)
+    {
+        if (world.ServerOf(from, nameof(from)) == world.ServerOf(to, nameof(to)))
+        {
+            throw new ArgumentException($"s{from} has no link to itself", nameof(to));
+        }
+    }
+}

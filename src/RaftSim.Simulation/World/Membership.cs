@@ -1,0 +1,221 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recording;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Servers that come later, join by request, leave for good or return.</summary>
+internal sealed class Membership(SimWorld world)
+{
+    private int _fewestVoters;
+    private bool _isMixed;
+    private bool _hasLeavers;
+    private ulong _joins;
+
+    /// <summary>Whether servers have zones or other tags, start with several versions, or come later.</summary>
+    public bool IsShaped => world.Options.Newcomers > 0 || _isMixed
+        || Array.Exists(world.Servers, server => server.Options.Meta.Count > 0);
+
+    /// <summary>The smallest number of voters that autopilot may leave because of zones and upgrades.</summary>
+    public int FewestVoters => _fewestVoters;
+
+    /// <summary>Creates all servers, and starts those that are there from the beginning.</summary>
+    public void Found()
+    {
+        int founders = world.ServerCount - world.Options.Newcomers;
+        for (int i = 0; i < world.ServerCount; i++)
+        {
+            world.Servers[i] =
+                world.Processes.NewServer(i, i < founders ? world.Addresses.Peers[..founders] : world.Addresses.Peers);
+            world.Servers[i].Presence = i < founders ? Presence.Here : Presence.Coming;
+        }
+
+        _fewestVoters = CountFewestVoters();
+        world.Watched(() => Array.ForEach(world.Servers[..founders], world.Processes.Start));
+    }
+
+    /// <summary>Returns the zone in a server's tags; empty if it has none.</summary>
+    public string ZoneTagOf(int server) => world.Servers[server].Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "");
+
+    /// <summary>Returns the actual properties of a server, independent of what the others have heard.</summary>
+    public TrueServer WhatIs(int server) =>
+        new(server, world.Servers[server].Options.Version, world.Servers[server].Options.Meta);
+
+    /// <inheritdoc cref="SimWorld.Admit"/>
+    public void Admit()
+    {
+        for (int i = 0; i < world.ServerCount; i++)
+        {
+            if (Relist(i))
+            {
+                world.Restart(i);
+            }
+        }
+
+        for (int i = 0; i < world.ServerCount; i++)
+        {
+            Admit(i);
+        }
+    }
+
+    /// <summary>Starts a newcomer. Only servers that list it admit it, unless it joins by request.</summary>
+    public void Admit(int server)
+    {
+        if (world.Servers[server].Presence == Presence.Coming)
+        {
+            Arrive(world.Servers[server]);
+            world.Restart(server);
+        }
+    }
+
+    /// <summary>
+    /// Adds the newcomers to a server's list for its next start; returns true if the server was killed for that.
+    /// </summary>
+    public bool Relist(int server)
+    {
+        SimServer listing = world.Servers[server];
+        if (world.Options.NewcomersJoin || listing.Options.Peers.Count == world.Addresses.Peers.Length)
+        {
+            return false;
+        }
+
+        listing.Options = listing.Options with { Peers = world.Addresses.Peers };
+        bool isUp = listing.IsUp;
+        world.Kill(server);
+        return isUp;
+    }
+
+    /// <summary>Takes a server away for good.</summary>
+    public void Retire(int server)
+    {
+        world.Kill(server);
+        world.At(server).Presence = Presence.Gone;
+        world.Record?.Became(server, LaneState.Gone);
+        world.Say(world.At(server), "is shut down permanently");
+    }
+
+    // Completes the changes that operators have begun.
+    public void FinishHandover()
+    {
+        foreach (SimServer server in world.Servers)
+        {
+            Relist(server.Number);
+            if (server.Presence == Presence.Coming)
+            {
+                Arrive(server);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Records that a server has left for good. From its next start on, it asks any member to admit it, because the
+    /// others may not list it.
+    /// </summary>
+    public void HasLeft(int server)
+    {
+        _hasLeavers = true;
+        world.Say(world.At(server), "has left permanently");
+    }
+
+    /// <summary>
+    /// Does what operators do about removed servers that should come back: asks them to join through a member.
+    /// </summary>
+    /// <param name="leader">The leader.</param>
+    public void Readmit(int leader)
+    {
+        if (!world.Options.NewcomersJoin && !_hasLeavers)
+        {
+            return;
+        }
+
+        foreach (SimServer server in world.Servers)
+        {
+            bool isOut = server.Node is { IsStarted: true } && world.IsHere(server.Number)
+                && !world.Status(leader).Configuration.Contains(server.Node!.Id)
+                && !server.Open.Exists(static request => request.Request is JoinRequest);
+            if (isOut && AnyMember(server.Number) is { IsNone: false } member)
+            {
+                world.Request(server.Number, new JoinRequest([member]));
+            }
+        }
+    }
+
+    /// <summary>Lets a server start without asking any member for admission, from its next start on.</summary>
+    public void ForgetJoin(int server) => world.At(server).Options = world.At(server).Options with { Join = [] };
+
+    // Prepares a server to join. It lists only itself, and asks one member, which need not be the leader, nor be up.
+    public void LetJoin(SimServer server)
+    {
+        ServerAddress member = server.Options.WaitToJoin ? default : AnyMember(server.Number);
+        server.Options =
+            server.Options with { Peers = [world.Addresses.Peers[server.Number]], Join = member.IsNone ? [] : [member] };
+    }
+
+    /// <summary>Starts a newcomer, which asks the members that are up for admission.</summary>
+    public void AddServer(int server)
+    {
+        SimServer added = world.Servers[server];
+        if (added.Presence != Presence.Coming)
+        {
+            return;
+        }
+
+        ServerAddress[] members = [.. world.Servers.Where(other => other.IsUp).Select(other => other.Options.Address)];
+        added.Presence = Presence.Here;
+        added.Options =
+            added.Options with { Peers = [world.Addresses.Peers[server]], Join = members, WaitToJoin = members.Length == 0 };
+        world.Restart(server);
+    }
+
+    private void Arrive(SimServer server)
+    {
+        server.Presence = Presence.Here;
+        if (world.Options.NewcomersJoin)
+        {
+            LetJoin(server);
+        }
+        else
+        {
+            world.Addresses.Enlist(server.Number);
+        }
+    }
+
+    private int CountFewestVoters()
+    {
+        _isMixed = world.Servers.Select(server => server.Options.Version).Distinct(StringComparer.Ordinal).Count() > 1;
+        if (!IsShaped)
+        {
+            return int.MaxValue;
+        }
+
+        SortedSet<string> zones = new(StringComparer.Ordinal);
+        int alone = 0;
+
+        // Zones that only newcomers have add no votes until these come.
+        foreach (SimServer server in world.Servers.AsSpan(0, world.ServerCount - world.Options.Newcomers))
+        {
+            if (server.Options.Meta.TryGetValue(ServerTraits.ZoneTag, out string? zone))
+            {
+                zones.Add(zone);
+            }
+            else
+            {
+                alone++;
+            }
+        }
+
+        int newcomers = world.Options.Newcomers == 0
+            ? world.ServerCount
+            : Math.Min(world.ServerCount - world.Options.Newcomers, world.Options.Newcomers);
+        return zones.Count == 0 ? newcomers : Math.Min(newcomers, zones.Count + (alone > 0 ? 1 : 0));
+    }
+
+    private ServerAddress AnyMember(int joining)
+    {
+        SimServer[] members = [.. world.Servers.Where(server => server.Number != joining && world.IsHere(server.Number))];
+        return members.Length == 0
+            ? default
+            : members[Draw.Of(world.Seed, Concern.Join).At(++_joins).Below(Draw.OnlyValue, members.Length)].Options.Address;
+    }
+}

@@ -1,0 +1,384 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recording;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Starts, stops, pauses and crashes the processes of servers.</summary>
+internal sealed class Processes(SimWorld world)
+{
+    // 2024-01-01T00:00:00Z. Any time would do, but entries contain it, so it must be the same in every run.
+    private const long WallClockStart = 1_704_067_200_000_000_000;
+
+    private const int ProcessesOnlyPerMille = 700;
+
+    private static readonly Duration _noticedMin = Duration.Microseconds(50);
+    private static readonly Duration _noticedMax = Duration.Milliseconds(30);
+    private static readonly Duration _skipDowntime = Duration.Milliseconds(300);
+
+    public SimServer NewServer(int number, ListedPeer[] peers) => NewServer(number, world.Options.Configure(number, new()
+    {
+        Name = $"s{number}",
+        Address = Addresses.FirstAddressOf(number),
+        Peers = peers,
+        WallClockOrigin = new WallTime(WallClockStart),
+        SegmentBytes = 64 << 10,
+
+        // The same in every release: it is part of the messages, so another one would change the run of every seed.
+        Version = "0.1.0",
+
+        // Longer than the default of servers. Another value would change the run of every seed.
+        RpcHoldTimeout = Duration.Seconds(5),
+    }));
+
+    public SimServer NewServer(int number, ServerOptions options)
+    {
+        Prng draws = Draw.Of(world.Seed, Concern.Disk).At(number).Stream();
+        SimDisk disk = new(draws, world.Options.Disk, (wake, delay) => world.Disks.ScheduleDisk(world.At(number), wake, delay))
+        {
+            Noted = fault => world.Disks.NoteDisk(world.At(number), fault),
+        };
+        return new SimServer(number, options, disk)
+        {
+            WallSkew = world.Clocks.SkewOf(number),
+            Code = { IsNewInstalled = world.Options.OldRelease?.Upgraded.Contains(number) == true },
+        };
+    }
+
+    public void Start(SimServer server)
+    {
+        server.Incarnation++;
+        world.Clocks.StartClock(server);
+        IStateMachine machine = world.Versions.StartMachine(server);
+        world.StateFolders.GiveFolder(server, machine);
+        server.Apply = new SimApplyStage(
+            world,
+            server,
+            new SessionMachine(machine),
+            Draw.Of(world.Seed, Concern.Apply).At(server.Number).At(server.Incarnation));
+        world.Callers.Hosts[server.Number] = new SimHost(world, server);
+        server.Log = new ReplicaLog(world.Observer.Prefixes);
+        server.IsObserved = false;
+        world.Record?.Became(server.Number, LaneState.Starting);
+        server.Steps = 0;
+        server.BusyUntil = world.Timeline.Now;
+        server.DisturbedAt = world.Timeline.Now;
+        server.DeadlineAt = long.MaxValue;
+        MonoTime now = server.TimeAt(world.Timeline.Now);
+        ServerOptions options = server.Options with
+        {
+            // The wall clock is wrong only by its skew, whatever the monotonic clock shows.
+            WallClockOrigin = server.Options.WallClockOrigin + server.WallSkew
+                + new Duration(world.Timeline.Now - now.Nanos),
+            Raft = server.Options.Raft with { Codec = world.Configurations },
+            SkipCommands = server.SkipCommands ?? server.Options.SkipCommands,
+        };
+        server.SkipCommands = null;
+        server.WallClockOrigin = options.WallClockOrigin;
+        ITransport transport = world.Options.TransportOf(server.Number, world.Network.Transport(server.Number));
+        EventLoop.Guard(server, () => server.Node = new ServerNode(
+            options with
+            {
+                Raft = options.Raft with { UnloadedEntryAt = index => server.Log.EntryAt(index) },
+                LogMemoryBytes = options.LogMemoryBytes,
+            },
+            world.Versions.ReleaseOf(server)?.Filter(transport) ?? transport,
+            server.Disk,
+            server.Apply,
+            new Calls.Listener(world, server),
+            Draw.Of(world.Seed, Concern.Server).At(server.Number).At(server.Incarnation).Stream(),
+            now));
+        if (!world.IsCopy(server.Number))
+        {
+            world.Course.Injector?.Started(server.Number);
+        }
+
+        world.Loop.Step(server, []);
+    }
+
+    /// <inheritdoc cref="SimWorld.Crash"/>
+    public void Crash(int server, SimDiskCrash loss = SimDiskCrash.Any) => world.Watched(() =>
+    {
+        SimServer crashed = world.ServerOf(server);
+        crashed.RestartAt = long.MaxValue;
+        if (crashed.IsUp)
+        {
+            Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes; unsynced data: {loss}");
+            Draw draw = Draw.Of(world.Seed, Concern.Disk).At(crashed.Number).At(crashed.Incarnation);
+            crashed.Disk.Crash(draw.At(Disks.DiskKey.Crash).Stream(), loss);
+            world.Faults.Fired(FaultKind.Crash);
+            if (crashed.Doom == PendingDiskLoss.Lost)
+            {
+                world.Disks.ReplaceDisk(crashed);
+            }
+        }
+    });
+
+    /// <inheritdoc cref="SimWorld.Restart"/>
+    public void Restart(int server) => world.Watched(() =>
+    {
+        SimServer started = world.ServerOf(server);
+        if (!started.IsUp && world.IsHere(server))
+        {
+            world.Say(started, "starts");
+            Start(started);
+        }
+    });
+
+    /// <inheritdoc cref="SimWorld.Wipe"/>
+    public void Wipe(int server)
+    {
+        Rule.RequireServer(server, world.Servers.Length, nameof(server));
+        bool isEmpty = !world.IsUp(server) && world.Servers[server].Disk.Files.Count == 0;
+        Crash(server);
+        world.Disks.ReplaceDisk(world.Servers[server]);
+        if (!isEmpty)
+        {
+            world.Faults.Fired(FaultKind.Wipe);
+        }
+    }
+
+    /// <inheritdoc cref="SimWorld.Pause"/>
+    public void Pause(int server, Duration span) => Pause(server, span, null);
+
+    /// <summary>Pauses a server; <paramref name="onEffect"/> is called when an input first has to wait.</summary>
+    public void Pause(int server, Duration span, Action? onEffect)
+    {
+        Rule.RequireNotNegative(span, nameof(span));
+        SimServer paused = world.ServerOf(server);
+        if (paused.IsUp)
+        {
+            paused.Pause(world.Timeline.Now, checked(world.Timeline.Now + span.Nanos), world.Once(FaultKind.Pause) + onEffect);
+            world.Record?.Paused(server, paused.PausedUntil);
+            world.Say(paused, $"pauses for {span.Rounded()}");
+        }
+    }
+
+    /// <inheritdoc cref="SimWorld.Kill"/>
+    public void Kill(int server) => world.Watched(() =>
+    {
+        SimServer killed = world.ServerOf(server);
+        if (!killed.IsUp)
+        {
+            return;
+        }
+
+        if (killed.Doom == PendingDiskLoss.Lost)
+        {
+            // After a kill, the data of a sync that lied would still be there, but only until the machine stops. So the
+            // server crashes instead.
+            Crash(server);
+            return;
+        }
+
+        Stop(killed, "is killed");
+        killed.Disk.Kill(Draw.Of(world.Seed, Concern.Disk).At(server).At(killed.Incarnation).At(Disks.DiskKey.Kill).Stream());
+        world.Faults.Fired(FaultKind.Kill);
+    });
+
+    /// <inheritdoc cref="SimWorld.Shutdown"/>
+    public void Shutdown(int server) => Shutdown(server, null);
+
+    /// <summary>
+    /// Asks a server to shut down, and calls <paramref name="stopped"/> when it has done so, unless something else
+    /// stops it first.
+    /// </summary>
+    public void Shutdown(int server, Action? stopped) => world.Watched(() =>
+    {
+        SimServer asked = world.ServerOf(server);
+        if (asked.IsUp)
+        {
+            asked.IsStopping = true;
+            asked.ReturnsAfterStop = false;
+            asked.Stopped += stopped;
+            world.Say(asked, "is asked to stop");
+            world.Callers.Hosts[asked.Number].Post(ServerInput.StopRequested());
+        }
+    });
+
+    /// <summary>Runs an action when the current process of a server has shut down in an orderly way.</summary>
+    public void WhenStopped(int server, Action stopped) => world.At(server).Stopped += stopped;
+
+    /// <summary>Ends a pause, and lets the server return if it stops.</summary>
+    public void Unpause(SimServer server)
+    {
+        server.BusyUntil = world.Timeline.Now;
+        world.Record?.Resumed(server.Number);
+        if (server.IsUp)
+        {
+            server.IsResumeScheduled = false;
+            world.Loop.ScheduleResume(server);
+
+            // It may still be about to stop or to leave, and nothing else would start it again.
+            server.ReturnsAfterStop = true;
+        }
+    }
+
+    public void EndProcess(SimServer server)
+    {
+        Action? stopped = server.Stopped;
+        bool returns = server.ReturnsAfterStop;
+        if (server.Doom == PendingDiskLoss.Lost)
+        {
+            Crash(server.Number);
+        }
+        else
+        {
+            Stop(server, "stops");
+            server.Disk.Kill(
+                Draw.Of(world.Seed, Concern.Disk).At(server.Number).At(server.Incarnation).At(Disks.DiskKey.Kill).Stream());
+        }
+
+        stopped?.Invoke();
+        if (returns)
+        {
+            Restart(server.Number);
+        }
+    }
+
+    public void Stop(SimServer server, string how)
+    {
+        world.Say(server, how);
+        world.Record?.Became(server.Number, LaneState.Down);
+        world.StateFolders.EndStateMachine(server);
+        server.Node = null;
+        server.Apply = null;
+        server.ClearInbox();
+        server.IsResumeScheduled = false;
+        server.IsObserved = false;
+        server.HasDiskFailed = false;
+        server.CrashAtIo = 0;
+        server.CrashBeforeSync = null;
+        server.IsStopping = false;
+        server.ReturnsAfterStop = false;
+        server.Stopped = null;
+        server.PausedUntil = 0;
+        server.DisturbedAt = world.Timeline.Now;
+        foreach (SimRequest request in server.Open)
+        {
+            request.IsLost = true;
+        }
+
+        server.Open.Clear();
+        world.Callers.Hosts[server.Number].Close();
+        ScheduleRefusals(server);
+        foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
+        {
+            checker.Stopped(server.Number);
+        }
+    }
+
+    // Handles a server that reports that it cannot go on. If its disk has failed, that is right, and it restarts as
+    // after a crash.
+    public void Fall(SimServer server, string reason)
+    {
+        if (world.Versions.TryStopOutdated(server, reason) || TryFollowError(server, reason))
+        {
+            return;
+        }
+
+        // It is also right on a full disk, where a server cannot begin anything.
+        bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None || server.MustFail;
+        if (world.Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)
+        {
+            throw new ViolationException("no-fatal", $"server {server.Number} stopped with an error: {reason}");
+        }
+
+        bool isRefused = server.Doom == PendingDiskLoss.Rotten && !server.IsObserved;
+        Crash(server.Number);
+        if (isRefused)
+        {
+            world.Disks.ReplaceDisk(server);
+        }
+
+        RestartLater(server);
+    }
+
+    // Restarts a server later. In a run the rules of the faults apply; in a script, the downtime of the chosen point,
+    // if it has one.
+    public void RestartLater(SimServer server)
+    {
+        world.Course.Injector?.RestartLater(server.Number);
+        if (world.Course.Injector is null && server.Downtime > Duration.Zero)
+        {
+            server.RestartAt = checked(world.Timeline.Now + server.Downtime.Nanos);
+            world.Timeline.Schedule(server.RestartAt, SimEventKind.Restart, server.Number, server.Incarnation);
+        }
+    }
+
+    // Records the end of a disturbance for all servers, because any of them may have seemed dead until now.
+    public void NoteDisturbed()
+    {
+        foreach (SimServer server in world.Servers)
+        {
+            Disturb(server);
+        }
+    }
+
+    public void Disturb(SimServer server) => server.DisturbedAt = Math.Max(server.DisturbedAt, world.Timeline.Now);
+
+    /// <summary>
+    /// Stops a server, and starts it again with the setting that its error names. Later starts lack the setting, as if the
+    /// operator had removed it too early.
+    /// </summary>
+    public void RestartPast(SimServer server, string setting)
+    {
+        world.Say(server, $"fails at the fatal command, and is given SkipCommands={setting}");
+        Kill(server.Number);
+        server.SkipCommands = setting;
+        server.RestartAt = checked(world.Timeline.Now + _skipDowntime.Nanos);
+        world.Timeline.Schedule(server.RestartAt, SimEventKind.Restart, server.Number, server.Incarnation);
+    }
+
+    /// <summary>Stops a server whose state machine has failed, and reports the error as its host does.</summary>
+    public void StopWith(SimServer server, string error)
+    {
+        new Calls.Listener(world, server).Raised(
+            new(ServerEventKind.Fatal, error) { Code = new(EventAction.Stop, EventPhase.Issued) });
+        server.Failure = null;
+        Kill(server.Number);
+    }
+
+    public void Refuse(SimServer server, in SimEvent next)
+    {
+        int other = next.Slot;
+        if (!world.Servers[other].IsUp && !world.Network.IsBlocked(server.Number, other)
+            && !world.Network.IsBlocked(other, server.Number))
+        {
+            world.Loop.Note(next, (ulong)other);
+            world.Loop.Take(server, ServerInput.Refused(world.AddressOf(other)));
+        }
+    }
+
+    // A server may reach the skip's entry while its state machine is still on its way to the command. It then names the setting.
+    private bool TryFollowError(SimServer server, string reason)
+    {
+        if (world.Options.FatalCommand is null || reason.Split($"{server.Options.SkipSetting}=") is not [_, string rest])
+        {
+            return false;
+        }
+
+        RestartPast(server, rest.Split(", ")[0]);
+        return true;
+    }
+
+    // Sometimes the whole machine stops, and nothing refuses connections. No server looks for a copy of another one.
+    private void ScheduleRefusals(SimServer stopped)
+    {
+        Draw draw = Draw.Of(world.Seed, Concern.Refusal).At(stopped.Number).At(stopped.Incarnation);
+        if (stopped.Number >= world.ServerCount || !draw.PerMille(Draw.OnlyValue, ProcessesOnlyPerMille))
+        {
+            return;
+        }
+
+        foreach (SimServer server in world.Servers)
+        {
+            if (server != stopped && server.IsUp)
+            {
+                Duration later = draw.At(server.Number).Between(Draw.OnlyValue, _noticedMin, _noticedMax);
+                world.Timeline.Schedule(
+                    world.Timeline.Now + later.Nanos, SimEventKind.Refused, server.Number, server.Incarnation, stopped.Number);
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>A state machine outside of all servers, which runs in the same way as theirs.</summary>
+internal sealed class MachineReplica
+{
+    private const int ChunkBytes = 256;
+
+    private readonly StateMachineRunner _runner;
+
+    /// <summary>Creates an empty state machine of the newest version.</summary>
+    public MachineReplica(SimWorld world)
+    {
+        Machine = world.StateFolders.Scratch.Open(world.Versions.NewestMachine());
+        _runner = SimApplyStage.RunnerOf(new SessionMachine(Machine));
+    }
+
+    public IStateMachine Machine { get; }
+
+    /// <summary>The number of log entries that it has applied.</summary>
+    public int Count { get; set; }
+
+    /// <summary>The last entry that it has applied.</summary>
+    public AppliedEntry Last { get; private set; }
+
+    /// <summary>Whether it was restored from a snapshot.</summary>
+    public bool IsRestored { get; private set; }
+
+    /// <summary>Applies an entry; returns the result.</summary>
+    public ReadOnlyMemory<byte> Apply(in AppliedEntry entry)
+    {
+        Last = entry;
+        return SimApplyStage.Apply(_runner, entry, server: null).Result;
+    }
+
+    /// <summary>Answers a query.</summary>
+    public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
+
+    /// <summary>
+    /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns what
+    /// went wrong, or an empty text. Does nothing if the state machine takes no snapshots.
+    /// </summary>
+    public string CopyTo(MachineReplica copy, Action beforeReading)
+    {
+        Persist();
+        SnapshotOpResult captured = _runner.CarryOut(new(1, SnapshotOpKind.Capture))!;
+        if (captured.Length < 0)
+        {
+            return "";
+        }
+
+        copy.Last = Last;
+        copy.IsRestored = true;
+        string problem = captured.Error;
+        if (problem.Length == 0)
+        {
+            beforeReading();
+            Persist();
+        }
+
+        Step(copy, SnapshotOpKind.BeginRestore, default);
+        for (int read = ChunkBytes; read == ChunkBytes;)
+        {
+            byte[] chunk = new byte[ChunkBytes];
+            read = Step(this, SnapshotOpKind.Read, chunk);
+            Step(copy, SnapshotOpKind.Restore, chunk.AsMemory(0, read));
+        }
+
+        Step(copy, SnapshotOpKind.CommitRestore, default);
+        _runner.CarryOut(new(1, SnapshotOpKind.Release));
+        return problem;
+
+        int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)
+        {
+            SnapshotOpResult? result = problem.Length == 0 ? replica._runner.CarryOut(new(1, kind, default, buffer)) : null;
+            problem = result?.Error ?? problem;
+            return result?.Length ?? 0;
+        }
+    }
+
+    // No server will open this state, so the checkpoint is empty.
+    private void Persist() => (Machine as IDiskStateMachine)?.Persist(Last.Index + Last.IndexShift, []);
+}

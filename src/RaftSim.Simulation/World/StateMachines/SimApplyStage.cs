@@ -1,0 +1,297 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Applies committed commands some time after they were handed over, one batch after the other.</summary>
+internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMachine machine, Draw draw) : IApplyStage
+{
+    private readonly int _incarnation = server.Incarnation;
+    private readonly Queue<Job> _jobs = new();
+    private readonly List<ServerInput> _reports = [];
+    private readonly SortedDictionary<int, LateQuery> _late = [];
+    private int _lastSlot;
+    private ulong _count;
+    private readonly StateMachineRunner _runner = RunnerOf(machine, server.StateFolder?.Path ?? "");
+    private int _batch;
+    private ChecksumReport _checksums = ChecksumReport.Empty;
+
+    public IStateMachine Machine => machine.Inner;
+
+    /// <summary>The last entry in its state.</summary>
+    public LogIndex LastApplied { get; private set; }
+
+    /// <summary>The last entry in the snapshot that it was last restored from; 0 for none.</summary>
+    public LogIndex Restored { get; private set; }
+
+    private StatesOnDisk.Extras Extras => new(machine.SessionCount, machine.Checksums.Running);
+
+    /// <summary>
+    /// Runs a state machine as a real server does, but that broken promises and invariants end the world.
+    /// </summary>
+    public static StateMachineRunner RunnerOf(SessionMachine machine, string folder = "") => new(
+        machine,
+        exception => exception is ViolationException or SimulationFailedException or InvariantException)
+    {
+        Folder = folder,
+    };
+
+    /// <summary>
+    /// Applies an entry on a server, or on a replica outside of all servers. A state machine that throws ends the world, with the
+    /// command named.
+    /// </summary>
+    public static ApplyResult Apply(StateMachineRunner runner, in AppliedEntry entry, int? server)
+    {
+        try
+        {
+            return runner.Apply(entry);
+        }
+        catch (InvariantException exception) when (exception.InnerException is { } cause && entry.Restore is null)
+        {
+            string whose = server is { } number ? $"the state machine of server {number}" : "a replica of the state machine";
+            throw new ViolationException("no-exceptions", $"{whose} threw when it applied the command "
+                + $"{Readable.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
+        }
+    }
+
+    /// <summary>What the state machine would answer now.</summary>
+    public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
+
+    /// <summary>Releases the snapshots of the state machine, and disposes it if it keeps its state on disk.</summary>
+    public void Close() => _runner.Close();
+
+    public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) =>
+        Enqueue(new Job(entries, through, null, default, null));
+
+    public void Query(ulong number, ReadOnlyMemory<byte> query) =>
+        Enqueue(new Job(default, LogIndex.Zero, number, query, null));
+
+    // The poll takes no time here, but its result comes one call late, as on a real server.
+    ChecksumReport IApplyStage.PollChecksums(ChecksumPoll poll)
+    {
+        ChecksumReport latest = _checksums;
+        _checksums = _runner.PollChecksums(poll);
+        return latest;
+    }
+
+    // Reading, too, waits for its turn here: that later commands never show in it is the state machine's promise to keep.
+    public void Submit(in SnapshotOp op)
+    {
+        world.Checkers.Saves?.Note(server.Number, op, isDone: false);
+        Enqueue(new Job(default, LogIndex.Zero, null, default, new(op)));
+    }
+
+    /// <summary>
+    /// Carries out what was waiting when the stage last had time; returns what to report. Valid until the next call.
+    /// </summary>
+    public IReadOnlyList<ServerInput> CarryOut()
+    {
+        int entries = 0;
+        foreach (Job job in _jobs)
+        {
+            entries += job.Entries.Length;
+        }
+
+        List<ApplyResult> results = new(entries);
+        LogIndex reached = default;
+        _reports.Clear();
+        for (; _batch > 0; _batch--)
+        {
+            Job job = _jobs.Dequeue();
+            if (job.Question is { } number)
+            {
+                BeginQuery(number, job.Query);
+                continue;
+            }
+
+            if (job.Snapshot is { } step)
+            {
+                CarryOut(step.Op);
+                continue;
+            }
+
+            reached = job.Through;
+            foreach (ref readonly AppliedEntry entry in job.Entries.Span)
+            {
+                KnownCommands.Require(server, Machine, world.Versions.Validator, entry);
+                if (ApplyOrStop(entry) is not { } result)
+                {
+                    return [];
+                }
+
+                LastApplied = entry.Index;
+                results.Add(result);
+                bool isCommand = SessionMachine.IsForMachine(entry, result);
+                world.Checkers.Answers?.HandleApplied(
+                    new(entry, result.Result, isCommand, server.Number, Restored, server.Code.RunsNew));
+                world.Checkers.Watches?.Published(server.Number, entry, result.Events);
+                if (isCommand)
+                {
+                    world.Observer.Observe(server, entry, result.Result);
+                }
+                else if (entry.Restore is { Verb: RestoreVerb.Commit })
+                {
+                    world.Checkers.Order.Restored(entry);
+                    world.Checkers.StatesOnDisk?.Replaced(server.Number, entry.Index);
+                }
+            }
+        }
+
+        if (_jobs.Count > 0)
+        {
+            Begin();
+        }
+
+        if (reached > LogIndex.Zero)
+        {
+            _reports.Insert(0, ServerInput.Applied(reached, results));
+        }
+
+        return _reports;
+    }
+
+    /// <summary>Finishes the query that runs beside commands in a slot; returns what to report.</summary>
+    public IReadOnlyList<ServerInput> FinishQuery(int slot)
+    {
+        _late.Remove(slot, out LateQuery? query);
+        return [query!.Finish(server.Number, LastApplied)];
+    }
+
+    // Returns null if the server has stopped at the fatal command.
+    private ApplyResult? ApplyOrStop(in AppliedEntry entry)
+    {
+        if (server.MustFail && world.Options.FatalCommand is null)
+        {
+            return ApplyOrStayDown(entry);
+        }
+
+        if (world.Options.FatalCommand is not { } fatal || !fatal.Span.SequenceEqual(entry.Payload.Span))
+        {
+            return Apply(_runner, entry, server.Number);
+        }
+
+        try
+        {
+            ApplyResult result = _runner.Apply(entry);
+            world.Checkers.Skips.Require(server.Number, entry.Index, result.Outcome == ApplyOutcome.Skipped);
+            return result;
+        }
+        catch (InvariantException) when (_runner.WayPast(entry) is { } setting)
+        {
+            world.Processes.RestartPast(server, setting);
+            return null;
+        }
+    }
+
+    private ApplyResult? ApplyOrStayDown(in AppliedEntry entry)
+    {
+        try
+        {
+            return _runner.Apply(entry);
+        }
+        catch (InvariantException failure)
+        {
+            world.Processes.StopWith(server, failure.Message);
+            return null;
+        }
+    }
+
+    private void CarryOut(in SnapshotOp op)
+    {
+        world.Checkers.Saves?.Note(server.Number, op, isDone: true);
+        if (_runner.CarryOut(op) is not { } result)
+        {
+            return;
+        }
+
+        if (op.Kind == SnapshotOpKind.Capture)
+        {
+            world.Checkers.Checksums?.Captured(server.Number, op.Through);
+            world.Checkers.StatesOnDisk?.Captured(server.Number, op.Through);
+        }
+
+        if (op is { Kind: SnapshotOpKind.Persist, Checkpoint: not null })
+        {
+            world.Checkers.StatesOnDisk?.Persisted(server.Number, op.Through, Extras);
+        }
+
+        if (op.Kind == SnapshotOpKind.Open && result.Error.Length == 0)
+        {
+            NoteOpened(result.Checkpoint?.Last.Index ?? LogIndex.Zero);
+        }
+
+        if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)
+        {
+            LastApplied = Restored = op.Through;
+            world.Observer.Observe(server, op.Through);
+        }
+
+        _reports.Add(ServerInput.SnapshotStep(op.Number, result));
+    }
+
+    private void NoteOpened(LogIndex index)
+    {
+        LastApplied = Restored = index;
+        if (index > LogIndex.Zero)
+        {
+            world.Observer.Observe(server, index);
+        }
+
+        world.Checkers.StatesOnDisk?.Opened(server.Number, index, Extras);
+        world.Checkers.Answers?.HandleOpened(server.Number, this);
+    }
+
+    private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)
+    {
+        // A query that runs beside commands is asked twice. The checkers judge the answer that is computed at once.
+        QueryResult answer = _runner.BeginQuery(query, out Func<QueryResult>? rest) ?? _runner.Query(query);
+        world.Checkers.Answers?.HandleQueried(server.Number, Restored, LastApplied, query, answer);
+        if (answer.Result is { } result)
+        {
+            world.Observer.Observe(server, query, LastApplied, result);
+        }
+
+        if (rest is null)
+        {
+            _reports.Add(ServerInput.Queried(number, answer));
+            return;
+        }
+
+        _late.Add(++_lastSlot, new LateQuery(number, query, LastApplied, answer, rest));
+        Schedule(LateQuery.Mean, _lastSlot);
+    }
+
+    private void Enqueue(in Job job)
+    {
+        _jobs.Enqueue(job);
+        if (_batch == 0)
+        {
+            Begin();
+        }
+    }
+
+    // Everything that waits goes together, so that a slow stage falls behind by one batch and no further.
+    private void Begin()
+    {
+        _batch = _jobs.Count;
+        Schedule(server.ApplyTime(world.Options.ApplyMean), slot: 0);
+    }
+
+    private void Schedule(Duration mean, int slot) => world.Timeline.Schedule(
+        world.Timeline.Now + draw.At(++_count).Around(Draw.OnlyValue, mean).Nanos,
+        SimEventKind.Applied,
+        server.Number,
+        _incarnation,
+        slot);
+
+    // Commands to apply, or, when it has a number, a question or a step towards a snapshot.
+    private readonly record struct Job(
+        ReadOnlyMemory<AppliedEntry> Entries,
+        LogIndex Through,
+        ulong? Question,
+        ReadOnlyMemory<byte> Query,
+        Step? Snapshot);
+
+    // Large, and rare among jobs.
+    private sealed record Step(SnapshotOp Op);
+}

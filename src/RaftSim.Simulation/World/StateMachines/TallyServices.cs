@@ -1,0 +1,128 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
+
+namespace RaftSim.Simulation;
+
+/// <summary>What one <see cref="TallyMachine"/> does besides counting. It also checks when its server wakes it.</summary>
+internal sealed class TallyServices(TallyFeatures features)
+{
+    /// <summary>The number of events that fill one part of a watch.</summary>
+    public const int PartEvents = 1_024;
+
+    private const int MalformedLength = 13;
+
+    private static readonly int[] _alarmMilliseconds = [0, 30, 400, 2_000];
+
+    /// <summary>The command at which the state machine throws.</summary>
+    public static ReadOnlyMemory<byte> FatalCommand { get; } = "fatal"u8.ToArray();
+
+    /// <summary>The command that sets the alarm to <see cref="LongAlarm"/> from its time.</summary>
+    public static ReadOnlyMemory<byte> AlarmCommand { get; } = "long alarm"u8.ToArray();
+
+    /// <summary>The command that publishes <see cref="PartEvents"/> empty events.</summary>
+    public static ReadOnlyMemory<byte> ManyEventsCommand { get; } = "many events"u8.ToArray();
+
+    /// <summary>The command that publishes one event of 1 MiB.</summary>
+    public static ReadOnlyMemory<byte> LargeEventCommand { get; } = "large event"u8.ToArray();
+
+    /// <summary>Longer than a leader may go without writing the time.</summary>
+    public static TimeSpan LongAlarm => TimeSpan.FromSeconds(8);
+
+    public TallyFeatures Features => features;
+
+    /// <summary>When the state machine wants to be woken. Part of its state.</summary>
+    public TimeSpan? Alarm { get; private set; }
+
+    /// <summary>Unless it is 0, it changes the checksum of the state, or the answers of a state machine without one.</summary>
+    public ulong Flaw { get; set; }
+
+    /// <summary>The length of <see cref="Save"/>.</summary>
+    public int SavedBytes => Has(TallyFeatures.Wakes) ? sizeof(long) : 0;
+
+    /// <summary>Returns those of a built-in state machine; <see langword="null"/> for any other.</summary>
+    public static TallyServices? Of(IStateMachine? machine) =>
+        (machine as TallyMachine ?? (machine as DiskTallyMachine)?.Tally)?.Services;
+
+    public bool Has(TallyFeatures feature) => (features & feature) != TallyFeatures.None;
+
+    /// <summary>Refuses the commands of one length. Only those of the workload end with a zero.</summary>
+    public void Validate(ReadOnlySpan<byte> command)
+    {
+        if (Has(TallyFeatures.Validation) && command is [.., 0] and { Length: MalformedLength })
+        {
+            throw new FormatException($"a command must not have {MalformedLength} bytes");
+        }
+    }
+
+    /// <summary>Handles a command.</summary>
+    /// <param name="entry">The command.</param>
+    /// <param name="hash">The hash of all commands, including this one.</param>
+    public void Apply(in AppliedEntry entry, ulong hash)
+    {
+        ReadOnlySpan<byte> command = entry.Payload.Span;
+        if (Has(TallyFeatures.FatalCommand) && command.SequenceEqual(FatalCommand.Span))
+        {
+            throw new InvalidOperationException("the command is fatal");
+        }
+
+        if (Alarm <= entry.ClusterTime)
+        {
+            throw Mistimed("is given a command without being woken", entry);
+        }
+
+        if (Has(TallyFeatures.Wakes))
+        {
+            Alarm = command.SequenceEqual(AlarmCommand.Span)
+                ? entry.ClusterTime + LongAlarm
+                : Alarm ?? entry.ClusterTime + TimeSpan.FromMilliseconds(_alarmMilliseconds[hash % 4]);
+        }
+
+        if (Has(TallyFeatures.Events))
+        {
+            Publish(entry, hash);
+        }
+    }
+
+    public void Wake(in AppliedEntry entry)
+    {
+        if (Alarm is not { } alarm || alarm > entry.ClusterTime)
+        {
+            throw Mistimed("is woken", entry);
+        }
+
+        Alarm = null;
+        if (Has(TallyFeatures.Events))
+        {
+            entry.Publish("woken"u8);
+        }
+    }
+
+    public ulong? Checksum(ulong hash) =>
+        Has(TallyFeatures.Checksum) ? Prng.Hash(hash, unchecked((ulong)(Alarm?.Ticks ?? -1))) ^ Flaw : null;
+
+    /// <summary>Returns the bytes that precede the tally in a snapshot.</summary>
+    public byte[] Save() => Has(TallyFeatures.Wakes) ? BitConverter.GetBytes(Alarm?.Ticks ?? -1) : [];
+
+    public void Load(ReadOnlySpan<byte> saved) =>
+        Alarm = Has(TallyFeatures.Wakes) && BitConverter.ToInt64(saved) is >= 0 and long ticks ? new TimeSpan(ticks) : null;
+
+    private static void Publish(in AppliedEntry entry, ulong hash)
+    {
+        ReadOnlySpan<byte> command = entry.Payload.Span;
+        (int count, byte[] data) = command switch
+        {
+            _ when command.SequenceEqual(ManyEventsCommand.Span) => (PartEvents, []),
+            _ when command.SequenceEqual(LargeEventCommand.Span) => (1, new byte[1 << 20]),
+            _ when hash % 16 == 0 => (1 + (int)(hash % 3), BitConverter.GetBytes(hash)),
+            _ => (0, Array.Empty<byte>()),
+        };
+        for (int i = 0; i < count; i++)
+        {
+            entry.Publish(data);
+        }
+    }
+
+    private ViolationException Mistimed(string what, in AppliedEntry entry) => new(Wakes.Name,
+        $"a state machine {what} at index {entry.Index} and the time {entry.ClusterTime}, but its WakeAt is {Alarm}");
+}

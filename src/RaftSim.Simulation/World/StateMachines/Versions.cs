@@ -1,0 +1,138 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>The release and the version of the state machine that each server runs, and their upgrades.</summary>
+internal sealed class Versions(SimWorld world)
+{
+    // The state machine of the first server, until that starts.
+    private IStateMachine? _first;
+
+    /// <summary>A state machine of the newest version, which is asked only what it is, and which commands it accepts.</summary>
+    public IStateMachine Validator =>
+        field ??= world.Options.UpgradedStateMachine?.Invoke() ?? (_first = world.Options.StateMachine());
+
+    /// <summary>Whether servers have run several versions.</summary>
+    public bool IsUpgraded { get; set; }
+
+    /// <summary>Creates the newest version of the state machine.</summary>
+    public Func<IStateMachine> NewestMachine => world.Options.UpgradedStateMachine ?? world.Options.StateMachine;
+
+    /// <inheritdoc cref="SimWorld.UpgradeStateMachine"/>
+    public void UpgradeStateMachine(int server) => RestartWith(server, isUpgraded: true);
+
+    /// <inheritdoc cref="SimWorld.DowngradeStateMachine"/>
+    public void DowngradeStateMachine(int server) => RestartWith(server, isUpgraded: false);
+
+    // Returns null for a server that runs today's release.
+    public OldRelease? ReleaseOf(SimServer server) => world.Options.OldRelease is { } old && !server.Code.RunsNew ? old : null;
+
+    // Upgrades the servers that still run an old release, because the cluster may no longer admit them.
+    public void FinishRelease()
+    {
+        foreach (SimServer server in world.Servers.Where(server => ReleaseOf(server) is not null))
+        {
+            server.Code.IsNewInstalled = true;
+            world.Kill(server.Number);
+        }
+    }
+
+    public IStateMachine StartMachine(SimServer server)
+    {
+        server.Code.Start();
+        IStateMachine machine = server.Code.RunsNew ? NewestMachine() : _first ?? world.Options.StateMachine();
+        _first = null;
+        return machine;
+    }
+
+    // An old version that accepts commands which it does not know can only be protected by the upgraded server that forwards
+    // them. So such a command arrives as if it had come that way.
+    public ServerRequest AsFromNewCode(SimServer asked, ServerRequest request) =>
+        world.Options.UpgradedStateMachine is not null && request is ProposeRequest propose && !asked.Code.RunsNew
+        && asked.Apply is { } stage && KnownCommands.Objection(stage.Machine, propose.Payload) is null
+        && KnownCommands.Objection(Validator, propose.Payload) is null
+            ? propose with { RequiredVersion = Validator.RequiredVersion(propose.Payload) }
+            : request;
+
+    // Handles a server that has stopped because its state machine is too old; returns false for any other cause. In a run, the
+    // operator then upgrades it.
+    public bool TryStopOutdated(SimServer server, string reason)
+    {
+        if (server.Node!.State.UsedVersion <= server.Apply!.Machine.CodeVersion)
+        {
+            return false;
+        }
+
+        // A server that was removed may still receive entries or a snapshot, and no leader knows the version of a copy.
+        bool isMember = !world.IsCopy(server.Number) && Array.TrueForAll(
+            world.Servers, other => other.Status.Configuration.Contains(server.Node.Id) || !other.IsObserved);
+        if (isMember && !server.Code.HasRunNew)
+        {
+            throw new ViolationException(
+                KnownCommands.Name, $"a version was used before server {server.Number} had it: {reason}");
+        }
+
+        world.Kill(server.Number);
+        if (world.Course.Injector is not null && world.Options.UpgradedStateMachine is not null)
+        {
+            server.Code.IsNewInstalled = true;
+            world.Course.Injector.RestartLater(server.Number);
+        }
+
+        return true;
+    }
+
+    // Finishes an upgrade that has begun, because autopilot does not promote newer servers that are too few to take over.
+    // Versions that are mixed on purpose stay mixed.
+    public void FinishUpgrade()
+    {
+        if (!IsUpgraded)
+        {
+            return;
+        }
+
+        string newest = world.Servers[0].Options.Version;
+        foreach (SimServer server in world.Servers)
+        {
+            string version = server.Options.Version;
+            newest = Rulebook.CompareVersions(version, newest) > 0 ? version : newest;
+        }
+
+        foreach (SimServer server in world.Servers)
+        {
+            if (!string.Equals(server.Options.Version, newest, StringComparison.Ordinal))
+            {
+                server.Options = server.Options with { Version = newest };
+                world.Kill(server.Number);
+            }
+        }
+    }
+
+    /// <summary>Shuts a server down, and starts it with another version after a time.</summary>
+    public void UpgradeInPlace(int server, string version, Duration down)
+    {
+        IsUpgraded = true;
+        world.Servers[server].Options = world.Servers[server].Options with { Version = version };
+        if (world.IsUp(server))
+        {
+            world.Processes.Shutdown(server, () => world.Course.Injector!.RestartLater(server, down));
+        }
+        else
+        {
+            world.Course.Injector!.RestartLater(server, down);
+        }
+    }
+
+    private void RestartWith(int server, bool isUpgraded)
+    {
+        if (world.Options.UpgradedStateMachine is null)
+        {
+            throw new InvalidOperationException($"{nameof(SimOptions.UpgradedStateMachine)} is not set");
+        }
+
+        world.ServerOf(server).Code.IsNewInstalled = isUpgraded;
+        world.Kill(server);
+        world.Restart(server);
+    }
+}

@@ -1,0 +1,79 @@
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Draws the services that the built-in state machine of a world uses, and the checks that end its run.
+/// </summary>
+internal static class DrawnServices
+{
+    /// <summary>Returns whether a world has all faults, and neither a state machine nor callers of the user.</summary>
+    public static bool Suit(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
+        plan.IsSwarm && adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
+        && adjusted.StateMachine == drawn.StateMachine;
+
+    public static SimOptions AddTo(SimOptions options, ulong seed)
+    {
+        Draw draw = Draw.Of(seed, Concern.Services);
+        TallyFeatures features = Drawn(ServiceKey.Events, 600, TallyFeatures.Events)
+            | Drawn(ServiceKey.Wakes, 300, TallyFeatures.Wakes)
+            | Drawn(ServiceKey.Checksum, 500, TallyFeatures.Checksum)
+            | Drawn(ServiceKey.Validation, 250, TallyFeatures.Validation)
+            | Drawn(ServiceKey.SlowQueries, 250, TallyFeatures.SlowQueries)
+            | Drawn(ServiceKey.WholeItems, 300, TallyFeatures.WholeItems)
+            | Drawn(ServiceKey.FatalCommand, 300, TallyFeatures.FatalCommand);
+        Duration? syncDelay = (options.StateMachine() as DiskTallyMachine)?.SyncDelay;
+        return options with
+        {
+            StateMachine = () => syncDelay is { } delay
+                ? new DiskTallyMachine(delay, features)
+                : new TallyMachine { Services = new(features) },
+            FatalCommand = features.HasFlag(TallyFeatures.FatalCommand) ? TallyServices.FatalCommand : options.FatalCommand,
+            LeaderJob = draw.PerMille(ServiceKey.Job, 250) ? static _ => [] : null,
+            CheckersOf = world => [.. options.CheckersOf(world), .. ChecksOf(world, features, draw)],
+        };
+
+        TallyFeatures Drawn(ushort key, int perMille, TallyFeatures feature) =>
+            draw.PerMille(key, perMille) ? feature : TallyFeatures.None;
+    }
+
+    private static IEnumerable<IChecker> ChecksOf(SimWorld world, TallyFeatures features, Draw draw)
+    {
+        if (features.HasFlag(TallyFeatures.Wakes) && draw.PerMille(ServiceKey.AlarmCheck, 500))
+        {
+            yield return new AlarmCheck(world);
+        }
+
+        if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.FloodCheck, 80))
+        {
+            yield return new FloodCheck(world, isByBytes: draw.PerMille(ServiceKey.FloodsBytes, 300));
+        }
+
+        if (features.HasFlag(TallyFeatures.FatalCommand))
+        {
+            yield return new SkipCheck(world, draw.At(ServiceKey.FatalCommand).Stream());
+        }
+
+        if (draw.PerMille(ServiceKey.DivergenceCheck, 200))
+        {
+            yield return new DivergenceCheck(world, draw.At(ServiceKey.DivergenceCheck).Stream());
+        }
+    }
+
+    private static class ServiceKey
+    {
+        public const ushort Events = 1;
+        public const ushort Wakes = 2;
+        public const ushort Checksum = 3;
+        public const ushort Validation = 4;
+        public const ushort SlowQueries = 5;
+        public const ushort FatalCommand = 6;
+        public const ushort Job = 7;
+        public const ushort AlarmCheck = 8;
+        public const ushort FloodCheck = 9;
+        public const ushort FloodsBytes = 10;
+        public const ushort DivergenceCheck = 11;
+        public const ushort WholeItems = 20;
+    }
+}

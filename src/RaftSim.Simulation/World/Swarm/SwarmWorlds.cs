@@ -1,0 +1,240 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Worlds with a make-up that is drawn from the seed, too. The command line and campaigns run such worlds.</summary>
+internal static class SwarmWorlds
+{
+    private const int SwarmPart = 1_000;
+
+    private const int StateLimitsPart = 1;
+
+    /// <summary>Returns the draws for <see cref="SwarmKey"/>.</summary>
+    public static Draw DrawOf(ulong seed) => Draw.Of(seed, Concern.Swarm).At(SwarmPart);
+
+    /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>
+    public static int UsualSizeOf(ulong seed, FaultPlan plan)
+    {
+        // Many kinds of faults cannot strike one or two servers, so kinds that are named get three at least.
+        Draw draw = DrawOf(seed);
+        return plan.IsSwarm && draw.PerMille(SwarmKey.IsTiny, 150)
+            ? 1 + draw.Below(SwarmKey.Servers, 2)
+            : 3 + draw.Below(SwarmKey.Servers, 3);
+    }
+
+    public static SimWorld MakeSwarm(
+        ulong seed, int? servers, int? zones, FaultPlan plan, SwarmTraits calm, Func<SimOptions, SimOptions> adjust)
+    {
+        Rule.Require(
+            zones is null or (>= 0 and <= SimWorld.ZonesMax), nameof(zones), zones ?? 0, $"must be 0 to {SimWorld.ZonesMax}");
+        ClusterShape shape = ClusterShape.Of(seed, servers, zones, plan, !Has(SwarmTraits.Zones));
+        Draw draw = DrawOf(seed);
+        IReadOnlyList<FaultKind> kinds = plan.KindsOf(seed);
+        bool drifts = kinds.Contains(FaultKind.Drift);
+        bool hasLeases = draw.PerMille(SwarmKey.HasLeases, drifts ? 700 : 550);
+        int driftPpmMax = drifts && Has(SwarmTraits.Clocks) ? DriftMaxOf(draw, hasLeases) : 0;
+        bool hasSkew = kinds.Contains(FaultKind.Skew) && Has(SwarmTraits.Clocks);
+        bool isNear = draw.PerMille(SwarmKey.IsNear, 400) || !Has(SwarmTraits.Distance);
+        int distance = isNear ? 1 : 2 << draw.Below(SwarmKey.Distance, 8);
+        SimOptions options = new()
+        {
+            Profile = Profile.Explored,
+            Network = LinkOptions.Calm with
+            {
+                DelayMin = LinkOptions.Calm.DelayMin * distance,
+                DelayMean = LinkOptions.Calm.DelayMean * distance,
+            },
+            EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 300) && Has(SwarmTraits.Messages),
+            DriftPpmMax = driftPpmMax,
+            WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
+            Newcomers = shape.Newcomers,
+            NewcomersJoin = shape.NewcomersJoin,
+            Configure = (server, options) => shape.Dress(server, Configure(options)),
+        };
+        Workload work = DrawWorkload(draw, plan, calm, hasLeases);
+        options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
+        options = Has(SwarmTraits.Jitter) ? options : Even(options);
+        options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
+        SimOptions adjusted = adjust(options);
+        bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.Suits(options, adjusted, plan);
+        bool hasOwnMachine = adjusted.StateMachine != options.StateMachine;
+        SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, hasOwnMachine) : adjusted;
+        bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.Suit(options, adjusted, plan);
+        SimOptions served = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
+        int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
+        SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : served)
+        {
+            Origin = new(plan, adjusted.Workload?.Over(work) ?? work, calm, zones, !ReferenceEquals(adjusted, options)),
+        };
+        return world.WithFaults(plan).WithWorkload(world.Origin.Work);
+
+        bool Has(SwarmTraits trait) => (calm & trait) == SwarmTraits.None;
+
+        // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
+        ServerOptions Configure(ServerOptions options)
+        {
+            options = Has(SwarmTraits.Timeouts) ? WithTimeouts(options, draw) : options;
+            options = Has(SwarmTraits.Snapshots) ? WithSnapshots(options, draw) : options;
+            options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
+            return options with
+            {
+                // A server that was given its id has the same id again after its disk was emptied.
+                Id = draw.PerMille(SwarmKey.HasGivenIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
+                ReadLease = hasLeases && Has(SwarmTraits.Leases),
+                ClockDriftPpmMax = driftPpmMax,
+            };
+        }
+    }
+
+    private static Workload DrawWorkload(Draw draw, FaultPlan plan, SwarmTraits calm, bool hasLeases) => new()
+    {
+        Gap = Duration.Milliseconds(10L << draw.Below(SwarmKey.RequestGap, 6)),
+        ReadsPerMille = (hasLeases ? 200 : 100) << draw.Below(SwarmKey.Reads, 3),
+        SessionsPerMille = draw.PerMille(SwarmKey.HasSessions, 600) && !calm.HasFlag(SwarmTraits.Sessions)
+            ? 100 << draw.Below(SwarmKey.Sessions, 3)
+            : 0,
+        SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
+        HasCrowds = !calm.HasFlag(SwarmTraits.Pace),
+        HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
+    };
+
+    // Removes all variation: everything takes its average time, to the nanosecond, because upper ends are exclusive.
+    private static SimOptions Even(SimOptions options)
+    {
+        Duration operation = (options.Disk.OperationMin + options.Disk.OperationMax) / 2;
+        Duration sync = (options.Disk.SyncMin + options.Disk.SyncMax) / 2;
+        return options with
+        {
+            Network = options.Network with
+            {
+                DelayMin = options.Network.DelayMin + options.Network.DelayMean,
+                DelayMean = Duration.Zero,
+            },
+            Disk = options.Disk with
+            {
+                OperationMin = operation,
+                OperationMax = operation,
+                SyncMin = sync,
+                SyncMax = sync,
+            },
+        };
+    }
+
+    private static SimOptions WithPace(SimOptions options, Draw draw) => options with
+    {
+        ApplyMean = Duration.Microseconds(10L << draw.Below(SwarmKey.ApplyMean, 12)),
+        StepMean = draw.PerMille(SwarmKey.HasInstantSteps, 500)
+            ? Duration.Zero
+            : Duration.Microseconds(20L << draw.Below(SwarmKey.StepMean, 6)),
+        Disk = new SimDiskOptions
+        {
+            SyncMax = Duration.Microseconds(200L << draw.Below(SwarmKey.SyncMax, 8)),
+            CopiesOnWrite = draw.PerMille(SwarmKey.CopiesOnWrite, 250),
+        },
+    };
+
+    // Leases depend on the clocks, so with leases the drift goes up to the permitted limit.
+    private static int DriftMaxOf(Draw draw, bool hasLeases) => hasLeases
+        ? RaftOptions.ClockDriftPpmLimit >> draw.Below(SwarmKey.Drift, 3)
+        : 100 << draw.Below(SwarmKey.Drift, 10);
+
+    // Draws how often snapshots are taken, from every few entries to never, and how much of the log is kept, from
+    // nothing to a lot.
+    private static ServerOptions WithSnapshots(ServerOptions options, Draw draw) => draw.PerMille(SwarmKey.HasUsualSnapshots, 250)
+        ? options
+        : options with
+        {
+            SnapshotEntries = 5UL << draw.Below(SwarmKey.SnapshotEntries, 7),
+            SnapshotBytes = 1L << (10 + draw.Below(SwarmKey.SnapshotBytes, 8)),
+            SnapshotChunkBytes = 64 << draw.Below(SwarmKey.SnapshotChunkBytes, 5),
+            TrailingEntries = draw.PerMille(SwarmKey.KeepsNoTrail, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
+            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200)
+                ? 64L << draw.Below(SwarmKey.TrailingBytes, 6)
+                : options.TrailingBytes,
+        };
+
+    // Draws the size of appends, from one entry to many, and of segments, from a few entries to some hundreds.
+    private static ServerOptions WithLimits(ServerOptions options, Draw draw)
+    {
+        ServerOptions limited = options with
+        {
+            SegmentBytes = draw.PerMille(SwarmKey.HasLargeSegments, 60)
+                ? 3L << 19
+                : 4L << (10 + draw.Below(SwarmKey.SegmentBytes, 5)),
+            LogMemoryBytes = draw.PerMille(SwarmKey.PagesLog, 400)
+                ? 4L << (10 + draw.Below(SwarmKey.LogMemoryBytes, 4))
+                : options.LogMemoryBytes,
+            InitialAutopilot = options.InitialAutopilot with
+            {
+                MinQuorum = draw.PerMille(SwarmKey.HasMinQuorum, 500) ? draw.Below(SwarmKey.MinQuorum, 6UL) : 0UL,
+            },
+            UncommittedEntriesMax = draw.PerMille(SwarmKey.LimitsUncommitted, 300)
+                ? 16 << draw.Below(SwarmKey.UncommittedEntries, 8)
+                : options.UncommittedEntriesMax,
+        };
+        return draw.PerMille(SwarmKey.HasUsualAppends, 500)
+            ? limited
+            : limited with
+            {
+                AppendEntriesMax = 1 << draw.Below(SwarmKey.AppendEntries, 4),
+                AppendBytesMax = 64 << draw.Below(SwarmKey.AppendBytes, 10),
+                InflightAppendsMax = 1 << draw.Below(SwarmKey.InflightAppends, 6),
+            };
+    }
+
+    // Heartbeats are half of all messages, so most worlds have fewer than usual.
+    private static ServerOptions WithTimeouts(ServerOptions options, Draw draw)
+    {
+        bool hasFew = draw.PerMille(SwarmKey.HasFewHeartbeats, 850);
+        return draw.PerMille(SwarmKey.HasShortTimeouts, 500)
+            ? Quicken(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
+            : options with { HeartbeatInterval = hasFew ? Duration.Milliseconds(66) : options.HeartbeatInterval };
+    }
+
+    // Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.
+    private static ServerOptions Quicken(ServerOptions options) => options with
+    {
+        ElectionTimeout = Duration.Milliseconds(400),
+        AnnounceInterval = Duration.Milliseconds(500),
+        FailureTimeout = Duration.Seconds(2),
+        AutopilotStateInterval = Duration.Milliseconds(500),
+        AutopilotReconcileInterval = Duration.Seconds(2),
+        InitialAutopilot = options.InitialAutopilot with { ServerStabilizationTime = Duration.Seconds(2) },
+    };
+
+    // Lowers the limits until a few tokens and the state of a TallyMachine reach them. A state of the user's may be so large
+    // that small parts would take longer than the run.
+    private static SimOptions WithStateLimits(SimOptions options, Draw swarm, bool hasOwnMachine)
+    {
+        Draw draw = swarm.At(StateLimitsPart);
+        StateLimits usual = new();
+        StateLimits limits = new(
+            hasOwnMachine ? usual.SavedPartBytes : 48 + draw.Below(LimitKey.PartBytes, 8 << draw.Below(LimitKey.PartScale, 8)),
+            draw.PerMille(LimitKey.HasLittleRoom, 600) ? 150 + draw.Below(LimitKey.RecordBytes, 500) : usual.RecordBytes,
+            draw.PerMille(LimitKey.ForgetsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : usual.ChangesChars);
+        return options with { Configure = (number, server) => options.Configure(number, server) with { StateLimits = limits } };
+    }
+
+    // Half of these state machines sync in the background, in 10 ms to 2.5 s.
+    private static SimOptions WithStateOnDisk(SimOptions options, Draw draw)
+    {
+        Duration delay = draw.PerMille(SwarmKey.SyncsStateLater, 500)
+            ? Duration.Milliseconds(10L << draw.Below(SwarmKey.StateSyncDelay, 9))
+            : Duration.Zero;
+        return draw.PerMille(SwarmKey.HasStateOnDisk, 200)
+            ? options with { StateMachine = () => new DiskTallyMachine(delay) }
+            : options;
+    }
+
+    // The keys of a world's limits.
+    private static class LimitKey
+    {
+        public const ushort PartScale = 1;
+        public const ushort PartBytes = 2;
+        public const ushort HasLittleRoom = 3;
+        public const ushort RecordBytes = 4;
+        public const ushort ForgetsChanges = 5;
+        public const ushort ChangesChars = 6;
+    }
+}

@@ -1,0 +1,74 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>The decisions of the seed that take effect.</summary>
+internal sealed class DecisionFilter(SimWorld world)
+{
+    private SortedSet<Decision>? _only;
+    private int? _cause;
+
+    /// <inheritdoc cref="SimWorld.Decisions"/>
+    public DecisionLog? Decisions { get; set; }
+
+    /// <summary>The strikes and single blows that take place if others are left out; null if all take place.</summary>
+    public IReadOnlyList<Decision>? OnlyStrikes => _only is null
+        ? null
+        : [.. _only.Where(decision => decision.Kind is DecisionKind.Strike or DecisionKind.Blow)];
+
+    /// <summary>Whether decisions are left out.</summary>
+    public bool IsSelective => _only is not null;
+
+    public bool HasEveryRequest => _only?.Contains(Decision.EveryRequest) != false;
+
+    /// <summary>The position of the decision that caused the current events; null if there was no decision.</summary>
+    public int? Cause => _cause;
+
+    /// <inheritdoc cref="SimWorld.WithOnly"/>
+    public SimWorld WithOnly(params IEnumerable<Decision> decisions)
+    {
+        _only = [.. decisions];
+        return world;
+    }
+
+    /// <summary>
+    /// Begins a decision; returns false if it is left out. What happens next is attributed to it until it ends.
+    /// </summary>
+    public bool Begins(Decision decision)
+    {
+        bool isKept = _only?.Contains(decision) != false
+            || (decision.Kind == DecisionKind.Request && HasEveryRequest);
+        if (isKept && Decisions is not null)
+        {
+            _cause = Decisions.Add(decision, world.Now);
+            world.Record?.Begins(decision);
+        }
+
+        return isKept;
+    }
+
+    /// <summary>Attributes the next events to another decision, or to no decision; returns the previous one.</summary>
+    public int? Follows(int? cause)
+    {
+        int? before = _cause;
+        _cause = cause;
+        return before;
+    }
+
+    public bool Affects(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
+    {
+        if (_only is null && Decisions is null)
+        {
+            return true;
+        }
+
+        Decision decision = Decision.Message(kind, from, to, number);
+        if (_only?.Contains(decision) == false)
+        {
+            return false;
+        }
+
+        Decisions?.Add(decision, world.Now, $"{FaultCounts.NameOf(kind)} of {Tracer.NameOf(envelope)} from s{from} to s{to}");
+        return true;
+    }
+}

@@ -1,0 +1,131 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Faults;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Describes the make-up of a world, and how to run it again.</summary>
+internal sealed class WorldDescription(SimWorld world)
+{
+    // The command line creates worlds from the seed alone and does not interfere with them, so it cannot repeat any
+    // other world.
+    public string ReplayCommand => world.Course.Injector is not null && IsWhole
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"dotnet run --project src/RaftSim.Cli -- simulate --seed {world.Seed} --servers {world.ServerCount}"
+                + $"{(world.Origin!.Zones is int zones ? $" --zones {zones}" : "")} --duration {world.Course.Length} "
+                + $"--faults {world.Course.Plan}{world.Origin.Option}")
+                + string.Concat(world.Course.Requirements.Select(requirement => $" --require '{requirement}'"))
+        : string.Create(
+            CultureInfo.InvariantCulture,
+            $"the same program again, with {(IsAdjusted ? "SimWorld.Swarm(" : "new SimWorld(")}{world.Seed}, "
+                + $"{(IsAdjusted ? "" : $"{world.ServerCount}, ")}...)");
+
+    // Whether everything takes place as the seed decides it, and nothing else.
+    private bool IsWhole => world.Origin is { Calm: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsSelective
+        && world.Course.Stage?.Scenario.Steps.Count is null or 0
+        && (world.Course.Planned ?? world.Course.Length) == world.Course.Length
+        && ReferenceEquals(world.Course.Work, drawn.Work) && ReferenceEquals(world.Course.Plan, drawn.Plan);
+
+    private bool IsAdjusted => world.Origin is { IsAdjusted: true };
+
+    // Describes everything that the make-up of a world decides and the faults do not show.
+    public string DescribeTraits()
+    {
+        ServerOptions options = world.Servers[0].Options;
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        return string.Join(
+            ", ",
+            string.Create(culture, $"election timeout {options.ElectionTimeout}"),
+            DescribeShape() + (world.Options.OldRelease is { } old ? $", an old release of level {old.Level}" : ""),
+            options.Id.IsNone ? "random server ids" : "fixed server ids",
+            world.Options.EncodesMessages ? "messages encoded as bytes" : "messages passed as objects",
+            $"network delay {world.Options.Network.DelayMin.Rounded()} "
+                + $"plus {world.Options.Network.DelayMean.Rounded()} on average",
+            DescribeMessageFaults(),
+            string.Create(culture,
+                $"disk operations {world.Options.Disk.OperationMin.Rounded()} to {world.Options.Disk.OperationMax.Rounded()}"),
+            string.Create(culture, $"syncs {world.Options.Disk.SyncMin.Rounded()} to {world.Options.Disk.SyncMax.Rounded()}"),
+            (world.Options.Disk.CopiesOnWrite ? "copy-on-write disks" : "disks that overwrite in place") + DescribeStateOnDisk(),
+            string.Create(culture, $"mean apply time {world.Options.ApplyMean.Rounded()}") + DescribeServices(),
+            string.Create(culture, $"mean step time {world.Options.StepMean.Rounded()}"),
+            string.Create(culture, $"clock drift up to {world.Options.DriftPpmMax} ppm"),
+            $"wall clock skew up to {world.Options.WallSkewMax.Rounded()}",
+            options.ReadLease ? $"read leases with a drift bound of {options.ClockDriftPpmMax} ppm" : "no read leases",
+            string.Create(culture, $"a snapshot every {options.SnapshotEntries} entries or {options.SnapshotBytes} bytes"),
+            string.Create(culture,
+                $"{options.TrailingEntries} trailing entries, snapshot chunks of {options.SnapshotChunkBytes} bytes"),
+            string.Create(culture, $"log segments of {options.SegmentBytes} bytes, appends of up to {options.AppendEntriesMax} "
+                + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
+            string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
+            string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
+            string.Create(culture, $"fault duration {FaultInjector.SpanOf(world.Seed, world.Course.Plan).Rounded()}"),
+            DescribeGaps(),
+            string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
+            FaultInjector.IsReckless(world.Seed, world.Course.Plan)
+                ? "disk loss even while other servers seem dead"
+                : "disk loss only within safe limits",
+            string.Create(
+                culture, $"a request every {world.Course.Work.Gap.Rounded()}{(world.Course.Work.HasWaves ? " in waves" : "")} "
+                + $"(per 1000 requests: {world.Course.Work.ReadsPerMille} reads, "
+                + $"{world.Course.Work.SessionsPerMille} in sessions), session clients: {world.Course.Work.SessionClients}"));
+    }
+
+    private string DescribeStateOnDisk() => world.Versions.Validator switch
+    {
+        DiskTallyMachine { SyncDelay.Nanos: > 0 } tally => $", states on disk that are durable after {tally.SyncDelay}",
+        IDiskStateMachine => ", states on disk",
+        _ => "",
+    };
+
+    private string DescribeServices() =>
+        (TallyServices.Of(world.Versions.Validator) is { Features: not TallyFeatures.None and var used }
+            ? $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.Kebab))}"
+            : "")
+        + (world.Checkers.Jobs is null ? "" : ", a job on the leader");
+
+    private string DescribeShape()
+    {
+        if (!world.Membership.IsShaped)
+        {
+            return "no zones";
+        }
+
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        List<string> servers = [];
+        foreach (SimServer server in world.Servers)
+        {
+            TrueServer one = world.Membership.WhatIs(server.Number);
+            string zone = server.Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "no zone");
+            string version = one.VersionBy(server.Options.InitialAutopilot);
+            string replica = one.IsReplica ? " replica" : "";
+            string comes = server.Number < world.ServerCount - world.Options.Newcomers ? "" : " (joins later)";
+            servers.Add(string.Create(culture, $"s{server.Number} {zone} {version}{replica}{comes}"));
+        }
+
+        return string.Join("; ", servers);
+    }
+
+    private string DescribeMessageFaults()
+    {
+        LinkOptions worst = FaultRates.Worsen(world.Seed, world.Course.AskedKinds, world.Options.Network);
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        return string.Create(culture, $"message faults per 1000 ({worst.DropPerMille} dropped, ")
+            + string.Create(culture, $"{worst.DuplicatePerMille} duplicated, {worst.ReorderPerMille} reordered, ")
+            + string.Create(culture,
+                $"{worst.SlowPerMille} delayed, {worst.LateCopyPerMille} duplicated late, {worst.CorruptPerMille} corrupted)");
+    }
+
+    private string DescribeGaps()
+    {
+        string[] gaps =
+        [
+            .. world.Course.AskedKinds.Where(FaultCatalogue.Strikes)
+                .Select(kind =>
+                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(world.Seed, world.Course.Plan, kind).Rounded()}"),
+        ];
+        return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
+    }
+}

@@ -1,0 +1,29 @@
+namespace RaftSim.Simulation.Tests.Scripts;
+
+/// <summary>Scripts that begin when three servers of a <see cref="DiscoveryCluster"/> have formed a cluster.</summary>
+public abstract class FormedClusterTests
+{
+    private protected const int Leader = 0;
+
+    private protected static int[] Members => [0, 1, 2];
+
+    private protected static Duration Soon => DiscoveryCluster.Soon;
+
+    private protected DiscoveryCluster Cluster { get; private set; } = null!;
+
+    private protected SimWorld World => Cluster.World;
+
+    private protected int Follower { get; private set; }
+
+    /// <summary>The leader or a follower.</summary>
+    private protected int Asked { get; private set; }
+
+    private protected void Form(ulong seed)
+    {
+        Cluster = new(seed);
+        new Founders(Cluster, Members).Form();
+        World.RunFor(Cluster.Interval * 2);
+        Cluster.Idle();
+        (Follower, Asked) = (Cluster.AnyOf([1, 2]), Cluster.AnyOf(Members));
+    }
+}

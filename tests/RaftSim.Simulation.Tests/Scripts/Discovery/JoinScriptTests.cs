@@ -1,0 +1,174 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.Scripts;
+
+/// <summary>
+/// Puts obstacles in the way of a server that joins the cluster of server 0. Answers and events must name each obstacle, and the
+/// server must be admitted when it is gone (docs/decisions/0009-joining-by-request.md).
+/// </summary>
+public sealed class JoinScriptTests : FormedClusterTests
+{
+    private const int Visitor = 3;
+    private const int Stranger = 4;
+    private const int NameLengthMax = 256;
+
+    private Duration Hold => World.At(Leader).Options.RpcHoldTimeout;
+
+    // Goal: the reply has a cause for each address. The server goes on asking after the reply.
+    [Theory]
+    [Seeds]
+    public void A_server_asks_at_several_addresses_but_cannot_reach_the_leader(ulong seed)
+    {
+        Form(seed);
+        StartWaiting(Visitor);
+        StartWaiting(Stranger);
+        ServerAddress dead = World.Addresses.NewAddress(), own = World.AddressOf(Visitor), member = World.AddressOf(Follower);
+        JoinReply alone = Cluster.Ask<JoinReply>(Visitor, new JoinRequest([own]));
+        Assert.True(alone == new JoinReply(0, $"{own} is s{Visitor} itself", ""), $"the answer is {alone}");
+        World.Network.Block(Visitor, Leader);
+        SimRequest request = World.Request(Visitor, new JoinRequest([member, dead, own, member, World.AddressOf(Stranger)]));
+        Cluster.Forbid(() => request.Reply is not null, Hold - Soon, "a join gives up too soon");
+        RequireReply(request, 1, $"{dead} did not answer", $"{member} has answered, and admission is in progress",
+            $"{own} is s{Visitor} itself", $"s{Stranger} at {World.AddressOf(Stranger)} does not belong to a cluster yet");
+        World.Network.Heal();
+        AwaitAdmission(Leader, Cluster.Interval);
+        Assert.True(Cluster.IsEmpty(Stranger), "a server that was only asked has joined");
+    }
+
+    // Goal: the server tries them all. The name leads to the server itself, to one without a cluster, to one of another region,
+    // and at last to a member.
+    [Theory]
+    [Seeds]
+    public void A_server_asks_at_a_name_with_several_records(ulong seed)
+    {
+        Form(seed);
+        Cluster.Expect(ReasonCode.OtherRegion);
+        StartWaiting(Visitor);
+        StartWaiting(Stranger);
+        ServerAddress name = new("servers:4647");
+        Queue<Action> records = new(
+        [
+            () => World.Network.Move(Stranger, name, name),
+            () => Cluster.Start(Stranger, [Stranger], static options => options with { WaitToJoin = true, Region = "elsewhere" }),
+            () => World.Network.Move(Follower, name, name),
+        ]);
+        World.Network.Move(Visitor, name, name);
+        World.Network.HasMoreRecords = true;
+        SimRequest request = World.Request(Visitor, new JoinRequest([name]));
+        while (records.TryDequeue(out Action? next))
+        {
+            Cluster.Await(() => Cluster.Rerouted.Contains((Visitor, name)), Cluster.Interval + Soon, "no other record is tried");
+            World.RunFor(Soon);
+            Cluster.Rerouted.Clear();
+            next();
+        }
+
+        AwaitAdmission(Leader, Cluster.Interval);
+        RequireReply(request, 1);
+    }
+
+    // Goal: it learns the cause, and is admitted after an election.
+    [Theory]
+    [Seeds]
+    public void A_server_asks_a_cluster_without_a_leader(ulong seed)
+    {
+        Form(seed);
+        Cluster.Expect(ReasonCode.Unavailable);
+        Array.ForEach([Leader, 3 - Follower], World.Kill);
+        Cluster.Await(() => World.Status(Follower).Leader.IsNone, Cluster.FailureTimeout, "a follower keeps a dead leader");
+        StartJoining(Follower);
+        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.Unavailable),
+            $"s{Follower} at {World.AddressOf(Follower)} has no known leader", Cluster.FailureTimeout + Cluster.Interval + Soon);
+        Assert.True(Cluster.Rerouted.Count == 0, "the server gives up the only record of a member");
+        World.Restart(Leader);
+        Cluster.Await(() => Cluster.IsMember(Visitor, Leader) || Cluster.IsMember(Visitor, Follower), Cluster.FailureTimeout * 4,
+            "the server is not admitted");
+    }
+
+    // Goal: it is refused with the cause.
+    [Theory]
+    [Seeds]
+    public void A_server_of_another_protocol_or_with_a_bad_name_asks_to_join(ulong seed)
+    {
+        Form(seed);
+        Array.ForEach([ReasonCode.OtherProtocol, ReasonCode.None, ReasonCode.Rejected], Cluster.Expect);
+        StartWaiting(Visitor);
+        Cluster.AlterAnnouncements((from, to, said) =>
+            from == Visitor || to == World.AddressOf(Visitor) ? said with { RaftProtocol = 2 } : said);
+        RequireReply(World.Request(Visitor, new JoinRequest([World.AddressOf(Leader)])), 0, "uses Raft protocol version 2");
+        Cluster.AwaitRefusal(Leader, EventAction.AddServer, ReasonCode.OtherProtocol, Soon);
+
+        // A follower passes the server on to the leader, whose reason must be in the reply.
+        Cluster.AlterAnnouncements(static (from, _, said) => from == Visitor ? said with { Name = "" } : said);
+        RequireReply(World.Request(Visitor, new JoinRequest([World.AddressOf(Follower)])), 0, "must have 1 to 256 characters");
+        World.Network.Alter = null;
+        string name = new('n', NameLengthMax);
+        StartJoining(Leader, name + "n");
+        Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.None), name, Soon);
+        World.Kill(Visitor);
+        World.RunFor(Soon);
+        StartJoining(Leader, name);
+        AwaitAdmission(Leader, default);
+    }
+
+    // Goal: it is refused, and the member is named.
+    [Theory]
+    [Seeds]
+    public void A_server_asks_to_join_while_a_member_runs_an_older_release(ulong seed)
+    {
+        Form(seed);
+        Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
+        const string Why = "runs an older release, which admits only listed servers";
+        Cluster.AlterAnnouncements((from, _, said) =>
+            from == Follower ? said with { Intent = JoinIntent.Unknown, AskedAt = default, LeaderAt = default } : said);
+        World.RunFor(Cluster.Interval + Soon);
+        StartJoining(Follower);
+        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.OlderRelease), Why, Soon);
+        StartJoining(Leader);
+        Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.OlderRelease), $"s{Follower} {Why}", Soon);
+        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.Rejected), $"s{Follower} {Why}", Soon);
+        Cluster.Forbid(() => Cluster.IsConfigured(Visitor, Leader), Cluster.Interval * 2, "the server is admitted");
+        World.Network.Alter = null;
+        AwaitAdmission(Leader, Cluster.Interval * 2);
+    }
+
+    // Goal: a member that has failed keeps no server out. Commands that it may not know wait for it in any case.
+    [Theory]
+    [Seeds]
+    public void A_server_asks_a_leader_that_does_not_know_the_release_of_a_member(ulong seed)
+    {
+        Form(seed);
+        int leader = 3 - Follower;
+        World.Network.Rule = (from, _, sent) =>
+            from == Follower && sent.Message.Kind == ServerMessageKind.Announcement ? Verdict.Drop : Verdict.Keep;
+        World.RunFor(Soon);
+        Cluster.Start(leader, [0, 1, 2]);
+        Cluster.Transfer(Leader, leader);
+        StartJoining(leader);
+        SimRequest write = World.Request(leader, new WriteRecordsRequest([new RecordWrite("token", new byte[1])]));
+        Cluster.Forbid(() => Cluster.IsConfigured(Visitor, leader), Cluster.Interval * 2, "the server is admitted");
+        World.Kill(Follower);
+        AwaitAdmission(leader, Cluster.FailureTimeout + Cluster.Interval);
+        DiscoveryCluster.RequireError(write.Reply, $"the version of s{Follower} is not known");
+    }
+
+    private static EventCode Refusal(EventAction action, ReasonCode reason) => new(action, EventPhase.Refused, reason);
+
+    private void StartWaiting(int server) =>
+        Cluster.Start(server, [server], static options => options with { WaitToJoin = true });
+
+    private void StartJoining(int contact, string? name = null) => Cluster.Start(
+        Visitor, [Visitor], options => options with { Name = name ?? options.Name, Join = [World.AddressOf(contact)] });
+
+    private void AwaitAdmission(int leader, Duration after) =>
+        Cluster.Await(() => Cluster.IsMember(Visitor, leader), after + Soon, "the server is not admitted");
+
+    private void RequireReply(SimRequest request, int joined, params string[] problems)
+    {
+        JoinReply reply = (JoinReply)Cluster.ReplyTo(request, Hold + Soon);
+        string[] said = (joined == 0 ? reply.Error : reply.Warning).Split("; ", StringSplitOptions.RemoveEmptyEntries);
+        Assert.True(reply.Joined == joined && said.Length == problems.Length
+            && problems.All(problem => said.Any(one => one.Contains(problem, StringComparison.Ordinal))),
+            $"the answer is {reply}");
+    }
+}

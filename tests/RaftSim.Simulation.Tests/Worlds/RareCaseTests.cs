@@ -1,0 +1,191 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Ending;
+using RaftSim.Simulation.Faults;
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>
+/// Brings about coincidences that few seeds reach, while all checkers watch. Each test asserts that its case has occurred. A seed
+/// would lose its case with the next change to the simulator.
+/// </summary>
+public sealed class RareCaseTests
+{
+    // Goal: no fault empties a disk before the first commit, because the others may then rightly form another cluster.
+    [Fact]
+    public void The_first_configuration_is_never_wiped()
+    {
+        SimWorld world = new(seed: 1);
+        FaultBudget budget = new(world, true);
+        world.Await(() => world.Status(0).DurableIndex > LogIndex.Zero, "the first configuration");
+        Assert.False(budget.MayLose(0));
+        world.RunFor(Duration.Seconds(20));
+        Assert.True(budget.MayLose(0));
+    }
+
+    // Goal: a leader that gets a request in the step of its election does not count its earlier time against a session.
+    [Fact]
+    public void A_request_in_the_step_of_an_election_expires_no_session()
+    {
+        SimWorld world = Settled();
+        LogIndex session = world.Ask<SessionReply>(0, new OpenSessionRequest(Duration.Seconds(5))).Session;
+        world.Request(0, new TransferLeadershipRequest("s1", null));
+        world.Await(() => world.Status(2).Term > new Term(1) && world.Status(2).Vote == new ServerId("s1"), "a vote");
+        world.Pause(1, Duration.Milliseconds(100));
+        world.RunFor(Duration.Milliseconds(50));
+
+        Assert.Equal(RaftRole.Candidate, world.Status(1).Role);
+        world.Ask<DoneReply>(1, new KeepSessionRequest(session));
+    }
+
+    // Goal: a transfer is refused if its target is removed between two attempts.
+    [Fact]
+    public void The_target_of_a_transfer_may_be_removed()
+    {
+        SimWorld world = Settled();
+        world.Kill(1);
+        SimRequest transfer = world.Request(0, new TransferLeadershipRequest("s1", null));
+        world.Ask<DoneReply>(0, new RemoveServerRequest("s1", null));
+        world.Await(() => transfer.IsOver, "the end of the transfer");
+        Assert.IsType<ErrorReply>(transfer.Reply);
+    }
+
+    // Goal: a removal that is committed after the faults does not count against the recovery.
+    [Fact]
+    public void A_removal_may_arrive_after_the_faults()
+    {
+        SimWorld world = Settled();
+        world.Network.Rule = static (_, _, sent) =>
+            sent.Message.Body is ForwardedRequest ? Verdict.Delay(Duration.Seconds(3)) : Verdict.Keep;
+        SimRequest removal = world.Request(2, new RemoveServerRequest("s1", null));
+        world.WithWorkload(Workload.None).Run(Duration.Seconds(1)).RequireSuccess();
+        Assert.IsType<DoneReply>(removal.Reply);
+    }
+
+    // Goal: a start proves nothing about a bit that rots after the server has begun to read its disk.
+    [Fact]
+    public void A_bit_may_rot_during_a_start()
+    {
+        SimWorld world = Settled();
+        long operations = RestartFor(long.MaxValue);
+        RestartFor(operations - 1);
+        Assert.False(world.At(1).IsObserved);
+
+        world.Rot(1);
+
+        world.Await(() => world.At(1).IsObserved, "the start");
+        Assert.Equal(PendingDiskLoss.Rotten, world.At(1).Doom);
+
+        long RestartFor(long most)
+        {
+            world.Kill(1);
+            long before = world.DiskOperations(1);
+            world.Restart(1);
+            world.Await(() => world.At(1).IsObserved || world.DiskOperations(1) - before == most, "a part of the start");
+            return world.DiskOperations(1) - before;
+        }
+    }
+
+    // Goal: a server that has found its disk full at the start may give up, even if there is space again by then.
+    [Fact]
+    public void A_start_may_fail_after_space_was_freed()
+    {
+        SimWorld world = Settled();
+        world.Wipe(1);
+        world.FillDisk(1, isFull: true);
+        world.Restart(1);
+        world.At(1).StepMean = Duration.Seconds(1);
+        world.Await(() => world.At(1).HasDiskFailed, "a refused operation");
+
+        world.FillDisk(1, isFull: false);
+
+        world.Await(() => !world.IsUp(1), "the end of the server");
+    }
+
+    // Goal: a server that was just admitted counts as alive, although it has not answered yet.
+    [Fact]
+    public void A_newcomer_has_time_to_answer()
+    {
+        SimWorld world = Settled(new() { Newcomers = 1, NewcomersJoin = true });
+        world.Network.Rule = static (_, to, sent) =>
+            to == 3 && sent.Message.Body is not Announcement ? Verdict.Drop : Verdict.Keep;
+        world.Admit();
+        world.Await(
+            () => world.Node(0).AutopilotState!.Find(new("s3"))?.Server.NodeStatus == NodeStatus.Alive, "a live newcomer");
+    }
+
+    // Goal: late answers from the address that a server has left need not keep it alive.
+    [Fact]
+    public void A_late_answer_from_an_old_address_need_not_count()
+    {
+        SimWorld world = Settled();
+        world.Network.Rule = static (from, _, _) => from == 1 ? Verdict.Delay(Duration.Seconds(4)) : Verdict.Keep;
+        world.RunFor(Duration.Milliseconds(500));
+        world.Network.Rule = null;
+        world.Readdress(1);
+        world.Await(
+            () => world.Status(0).Configuration.TryFind(new("s1"), out ConfiguredServer moved)
+            && moved.Address == world.AddressOf(1),
+            "the new address");
+    }
+
+    // Goal: a lease may rest on the promise of a server that has been wiped since.
+    [Fact]
+    public void A_lease_outlasts_the_disk_that_gave_it()
+    {
+        SimWorld world = Settled(new() { Configure = static (_, options) => options with { ReadLease = true } });
+        world.Kill(2);
+        world.RunFor(Duration.Seconds(2));
+        world.Wipe(1);
+        world.Restart(1);
+        world.Await(() => world.At(1).IsObserved, "the start");
+        world.Ask<QueryReply>(0, new QueryRequest(new byte[8]));
+    }
+
+    // Goal: the check of a restore has no time limit, so its caller does not count as forgotten.
+    [Fact]
+    public void A_lost_check_of_a_restore_may_wait()
+    {
+        SimWorld world = Settled();
+        LogIndex restore = world.Ask<CommandReply>(0, ReleaseFaults.BeginRestore(100)).Index;
+        world.Network.Rule = static (_, _, sent) =>
+            sent.Message.Body is ForwardedRequest ? Verdict.Delay(Script.Patience) : Verdict.Keep;
+        SimRequest check = world.Request(1, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 0)));
+        world.RunFor((world.At(1).Options.RequestTimeout * 2) + Duration.Seconds(3));
+        Assert.False(check.IsOver);
+    }
+
+    // Goal: a folder that still has its previous snapshot may lose the newer one.
+    [Fact]
+    public void The_older_of_two_snapshots_suffices()
+    {
+        SimWorld world = Settled(new() { Configure = static (_, options) => options with { SnapshotEntries = 5 } });
+        for (int commands = 0; commands < 20 && Snapshots().Length < 2; commands++)
+        {
+            world.Begin(0, $"{commands}");
+            world.RunUntil(() => Snapshots().Length == 2, Duration.Seconds(1));
+        }
+
+        FolderContent whole = FolderContent.Of(world.At(0)), damaged = whole.Copy();
+        damaged.Files.Remove(Snapshots()[1]);
+        Assert.NotNull(damaged.Open(out _));
+        Assert.Null(new DamageCheck(world).Judge(whole, damaged));
+
+        FileId[] Snapshots() => [.. world.At(0).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
+    }
+
+    // Three servers whose ids are their names. The first one leads.
+    private static SimWorld Settled(SimOptions? options = null)
+    {
+        options ??= new();
+        SimWorld world = new(seed: 1, 3 + options.Newcomers, options with
+        {
+            Configure = (number, usual) => options.Configure(number, usual) with { Id = new(usual.Name) },
+        });
+        world.RunFor(Duration.Seconds(21));
+        Assert.Equal(0, world.Leader);
+        return world;
+    }
+}

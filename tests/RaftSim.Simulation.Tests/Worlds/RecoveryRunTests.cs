@@ -1,0 +1,77 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>Tests the recovery of a membership on copies of simulated folders, and its judge.</summary>
+public sealed class RecoveryRunTests
+{
+    // Goal: one survivor of five, or two, become a cluster again, whatever the run draws. The world itself does not change.
+    [Fact]
+    public void Survivors_become_a_cluster_again()
+    {
+        SimWorld world = Formed();
+        long events = world.Events;
+        for (ulong key = 1; key <= 8; key++)
+        {
+            Assert.True(new RecoveryRun(world, new Draw(key)).TryRun(key % 2 == 0 ? [0] : [1, 3]));
+        }
+
+        Assert.Equal(events, world.Events);
+        Assert.Equal(5, world.Status(0).Configuration.VoterCount);
+    }
+
+    // Goal: the only voter of a cluster has nothing to recover, unless it moves.
+    [Fact]
+    public void A_lone_voter_is_recovered_only_at_a_new_address()
+    {
+        SimWorld world = new(seed: 2, servers: 1);
+        world.AwaitLeader();
+        bool[] done = [.. Enumerable.Range(1, 12).Select(key => new RecoveryRun(world, new Draw((ulong)key)).TryRun([0]))];
+        Assert.Contains(true, done);
+        Assert.Contains(false, done);
+    }
+
+    // Goal: each kind of wrong plan is reported: a wrong yes, a wrong no, and a batch that breaks a promise.
+    [Theory]
+    [InlineData("accepts", "is accepted although an address is unknown")]
+    [InlineData("refuses", "is refused: no")]
+    [InlineData("keeps all", "the recovery has written")]
+    [InlineData("does not vote", "the recovery has gone from term")]
+    [InlineData("writes no entry", "reported as done is missing")]
+    public void A_wrong_plan_is_reported(string mistake, string expected)
+    {
+        SimWorld world = Formed();
+        ViolationException violation =
+            Assert.Throws<ViolationException>(() => new RecoveryRun(world, new Draw(1)) { Plan = Plan }.TryRun([0]));
+        Assert.Equal("recovery", violation.Checker);
+        Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
+
+        MembershipRecovery? Plan(LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
+        {
+            MembershipRecovery? plan = MembershipRecovery.Plan(reading, mistake is "accepts" ? [listed[0]] : listed, prng, out _);
+            problem = "no";
+            return plan is null || mistake is "refuses" ? null : plan with { Batch = Spoil(plan, mistake) };
+        }
+    }
+
+    private static LogBatch Spoil(MembershipRecovery plan, string mistake)
+    {
+        Configuration written = mistake is "keeps all" ? plan.Before : plan.After;
+        LogEntry[] entry = [new(plan.Index, plan.Term, EntryKind.Configuration, Wire.WireCodec.Configurations.Encode(written))];
+        ReadOnlyMemory<LogEntry>[] entries = mistake is "writes no entry" ? [] : [entry];
+        ServerId vote = mistake is "does not vote" ? default : plan.Self.Id;
+        return new LogBatch(1, null, new HardState(plan.Term, vote), null, entries);
+    }
+
+    private static SimWorld Formed()
+    {
+        SimWorld world = new(seed: 1, servers: 5);
+        world.Propose(world.AwaitLeader(), "kept"u8.ToArray());
+        world.RunFor(Duration.Seconds(1));
+        return world;
+    }
+}
