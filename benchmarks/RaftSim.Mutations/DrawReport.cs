@@ -16,7 +16,8 @@ internal static class DrawReport
         foreach (Suspect suspect in suspects.OrderBy(suspect => suspect.Found is null))
         {
             string fate = suspect.Found is var (trial, checker)
-                ? "found by " + (trial.Test?.Split('(')[0] ?? Invariant($"{checker} at seed {trial.Seed}"))
+                ? $"found by {checker} "
+                    + (trial.Test is { } test ? $"in {test.Split('(')[0]}" : Invariant($"at seed {trial.Seed}"))
                 : Invariant($"{LabelOf(suspect)}, ran in {suspect.Reached} seeds")
                     + (suspect.HasChangedRun ? ", changes runs" : "");
             Console.WriteLine($"{suspect.Bug.Name}  {fate,-48}  {suspect.Bug.Description}");

@@ -56,7 +56,7 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
 
     private void Try(Trial trial, Suspect[] group, Outcome clean)
     {
-        Outcome outcome = simulator.Run(trial with { Bugs = [.. group.Select(suspect => suspect.Number)] });
+        Outcome outcome = simulator.Run(trial with { Bugs = [.. group.Select(suspect => suspect.Number)] }, clean);
         if (group is [Suspect alone])
         {
             alone.HasChangedRun |= outcome.Trace != clean.Trace;
@@ -64,8 +64,12 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         }
         else if (outcome.Checker is not null)
         {
-            Try(trial, group[..(group.Length / 2)], clean);
-            Try(trial, group[(group.Length / 2)..], clean);
+            // A run that hangs costs more than many that pass, so its mutations are tried one by one instead of by halves.
+            bool isCostly = outcome.Seconds > clean.Seconds * group.Length;
+            foreach (Suspect[] part in group.Chunk(isCostly ? 1 : (group.Length + 1) / 2))
+            {
+                Try(trial, part, clean);
+            }
         }
     }
 }

@@ -50,13 +50,15 @@ internal sealed class Simulator : IDisposable
 
     public Outcome Run(ulong seed, params int[] bugs) => Run(new Trial(seed, bugs));
 
-    public Outcome Run(Trial trial)
+    /// <summary>The outcome without bugs, if it is known, gives a slow test more time before it counts as hanging.</summary>
+    public Outcome Run(Trial trial, Outcome? clean = null)
     {
+        TimeSpan limit = _hangsAfter + TimeSpan.FromSeconds(5 * (clean?.Seconds ?? 0));
         _worker ??= Start();
         TimeSpan before = _worker.TotalProcessorTime, spent = TimeSpan.Zero;
         _worker.StandardInput.WriteLine(JsonSerializer.Serialize(trial));
         Task<string?> line = _worker.StandardOutput.ReadLineAsync();
-        while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < _hangsAfter)
+        while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < limit)
         {
             _worker.Refresh();
             spent = _worker.HasExited ? spent : _worker.TotalProcessorTime - before;
@@ -68,7 +70,7 @@ internal sealed class Simulator : IDisposable
         }
 
         Stop();
-        return new Outcome(spent < _hangsAfter ? "(crash)" : "(hang)", spent.TotalSeconds);
+        return new Outcome(spent < limit ? "(crash)" : "(hang)", spent.TotalSeconds);
     }
 
     public void Dispose()

@@ -38,7 +38,7 @@ internal sealed class TestCases
         return !results.All.OfType<IFailureInformation>().Any();
     }
 
-    private sealed class Messages : LongLivedMarshalByRefObject, IMessageSink
+    private sealed class Messages : Xunit.LongLivedMarshalByRefObject, IMessageSink
     {
         private readonly List<IMessageSinkMessage> _messages = [];
         private readonly TaskCompletionSource<List<IMessageSinkMessage>> _all = new();

@@ -7,7 +7,7 @@ namespace RaftSim.Mutations;
 internal sealed record Trial(ulong Seed, int[] Bugs, string? Test = null);
 
 /// <summary>The result of a trial.</summary>
-/// <param name="Checker">The checker or test that failed; <see langword="null"/> if none has.</param>
+/// <param name="Checker">What has failed; <see langword="null"/> if the world or test passed.</param>
 /// <param name="Seconds">The processor time that it took.</param>
 internal sealed record Outcome(string? Checker, double Seconds)
 {
@@ -39,7 +39,7 @@ internal static class Worker
             Array.ForEach(trial.Bugs, bug => on[bug] = true);
             TimeSpan before = Environment.CpuUsage.TotalTime;
             SimulationResult? result = cases is null ? SimWorld.Swarm(trial.Seed).Run(Duration.Seconds(60)) : null;
-            string? failed = cases?.Passes(trial.Test!) == false ? trial.Test : result?.Violation?.Checker;
+            string? failed = cases?.Passes(trial.Test!) == false ? "a failure" : result?.Violation?.Checker;
             output.WriteLine(JsonSerializer.Serialize(
                 new Outcome(failed, (Environment.CpuUsage.TotalTime - before).TotalSeconds)
                 {
