@@ -32,6 +32,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     // Set while a new connection waits.
     private TaskCompletionSource? _placeFreed;
     private int _open;
+    private int _kept;
     private int _streams;
     private int _waiting;
     private int _waitingWithoutToken;
@@ -163,6 +164,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             place.IsClosed = true;
             place.Node.List?.Remove(place.Node);
             _open--;
+            _kept -= place.IsKept ? 1 : 0;
             _placeFreed?.TrySetResult();
         }
     }
@@ -176,7 +178,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         {
             place.Node.List?.Remove(place.Node);
             hasRoom = place.Requests++ == 0 || ++_streams <= streamsMax;
-            (place.Since, isCrowded) = (time.GetTimestamp(), _placeFreed is not null);
+            (place.Since, isCrowded) = (time.GetTimestamp(), _placeFreed is not null && !place.IsKept);
         }
 
         // Callers that are never silent take turns with the new ones: their reply says that the connection ends.
@@ -208,7 +210,12 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             {
                 _streams--;
             }
-            else if (!place.IsClosed)
+            else if (place is { IsClosed: false, IsKept: false } && _kept < placesMax / 32)
+            {
+                place.IsKept = true;
+                _kept++;
+            }
+            else if (place is { IsClosed: false, IsKept: false })
             {
                 place.Since = time.GetTimestamp();
                 _silent.AddLast(place.Node);
@@ -287,6 +294,9 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         public long Since { get; set; }
 
         public int Requests { get; set; }
+
+        // A few callers keep the connections that they have used, however many others arrive.
+        public bool IsKept { get; set; }
 
         public bool IsClosed { get; set; }
     }

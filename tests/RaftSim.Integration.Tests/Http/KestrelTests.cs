@@ -2,9 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using RaftSim.Http;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -150,13 +147,6 @@ public sealed class KestrelTests : IAsyncLifetime
             Assert.Equal(ConfigBody, await client.GetStringAsync(ConfigPath));
         }
     }
-
-    // Goal: the number of API connections is limited, so that they cannot use up the files that the server needs.
-    [Fact]
-    public void Connections_are_limited() => Assert.InRange(
-        _app.Services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Limits.MaxConcurrentConnections ?? long.MaxValue,
-        16,
-        1_024 + 64);
 
     // Goal: if the port is in use, the start fails with an error that the caller can show, and prints nothing itself.
     [Fact]

@@ -72,6 +72,24 @@ public sealed class LimitTests
         Assert.Equal("", await unfinished);
     }
 
+    // Goal: an operator who was there before a crowd keeps the connection.
+    [Fact]
+    public async Task An_early_caller_keeps_its_connection()
+    {
+        await using WebApplication app = await StartAsync(Connections(32));
+        using TcpClient early = await ConnectAsync(app);
+        await AskAsync(early, Regions + "\r\n", "]");
+        TcpClient[] crowd = await Task.WhenAll(Enumerable.Range(0, 31).Select(_ => ConnectAsync(app)));
+        Task<string> next = SendAsync(app, LastRequest);
+        await _log.LineWithAsync("all 32 connections are in use");
+
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 200", await AskAsync(early, LastRequest), StringComparison.Ordinal);
+        Array.ForEach(crowd, static client => client.Dispose());
+    }
+
     // Goal: in a burst of far more connections than the limit, every caller gets its reply, even if it connects before it sends.
     [Fact]
     public async Task A_burst_of_connections_is_answered()

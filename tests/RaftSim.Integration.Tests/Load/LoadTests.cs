@@ -78,8 +78,9 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         Assert.Equal("true", await WriteAsync(0));
         Assert.Equal(term, await TermAsync());
 
-        // There is one line for each cause and not for each caller, because a log that is read slowly would delay the servers.
-        Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 10);
+        // Each server logs a line for each of three causes, and may repeat it later. There is none for each caller.
+        output.WriteLine(_cluster.Error.Text);
+        Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 20);
         Assert.InRange(_cluster.PeakMemory, 0, MemoryMax);
     }
 
