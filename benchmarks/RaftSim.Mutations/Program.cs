@@ -43,8 +43,8 @@ internal static class Program
         Option<int> seeds = Number("--seeds", "How many worlds look for each", 300);
         Option<int> together = Number("--together", "How many survivors share a run; 1 is exact and slow", 12);
         Option<string[]> only = Only();
-        Option<string[]> files = Texts("--files", "Draws only from the files whose paths contain one of these");
-        Option<string[]> tests = Texts("--tests", "Asks only the tests whose names contain one of these");
+        Option<string[]> files = Texts("--files", "Draws only from files with one of these in their path");
+        Option<string[]> tests = Texts("--tests", "Asks only tests with one of these in their name");
         Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/Mutants instead" };
         Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds or tests find.")
         {
