@@ -78,7 +78,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         Assert.Equal("true", await WriteAsync(0));
         Assert.Equal(term, await TermAsync());
 
-        // Each server logs a line for each of three causes, and may repeat it later. There is none for each caller.
+        // Each server warns per cause, not per caller. There are three causes, and a warning may be repeated.
         output.WriteLine(_cluster.Error.Text);
         Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 20);
         Assert.InRange(_cluster.PeakMemory, 0, MemoryMax);
