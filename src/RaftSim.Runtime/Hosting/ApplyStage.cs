@@ -8,6 +8,8 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed class ApplyStage : IApplyStage
 {
+    private const int UnawaitedMilliseconds = 2;
+
     private readonly SessionMachine _machine;
     private readonly StateMachineRunner _runner;
     private readonly QueryThreads _queries;
@@ -87,7 +89,18 @@ internal sealed class ApplyStage : IApplyStage
     }
 
     /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="Posted"/> needs this.</summary>
-    public void Wake() => _queue.Wake();
+    /// <param name="isAwaited">Whether a caller may wait for them. Otherwise, those of several rounds share a wake-up.</param>
+    public void Wake(bool isAwaited)
+    {
+        if (isAwaited || DeferMax is null)
+        {
+            _queue.Wake();
+        }
+        else
+        {
+            _queue.WakeWithin(UnawaitedMilliseconds);
+        }
+    }
 
     /// <inheritdoc/>
     public void Query(ulong number, ReadOnlyMemory<byte> query) => Query(number, new QueryRequest(query));

@@ -110,7 +110,7 @@ public sealed partial class ServerHost
     private void WakeWorkers()
     {
         (_disk as FileDisk)?.Wake();
-        _apply!.Wake();
+        _apply!.Wake(isAwaited: _status.Role == RaftRole.Leader || CountCalls() > 0);
         ScheduleBatchIfDue();
     }
 

@@ -14,6 +14,10 @@ internal sealed class WorkQueue<T>
     private readonly Signal _added = new();
     private bool _isComplete;
 
+    // How long the thread's next wait and its current one last, in milliseconds.
+    private int _nextWait = Timeout.Infinite;
+    private int _wait = Timeout.Infinite;
+
     /// <summary>The number of waiting items.</summary>
     public int Count
     {
@@ -58,6 +62,29 @@ internal sealed class WorkQueue<T>
         }
     }
 
+    /// <summary>
+    /// Lets the thread take the waiting items within a limit. While these calls keep coming, it looks for items at that interval
+    /// and is not woken for each one.
+    /// </summary>
+    public void WakeWithin(int milliseconds)
+    {
+        lock (_gate)
+        {
+            if (_items.Count == 0)
+            {
+                return;
+            }
+
+            _nextWait = milliseconds;
+            if (_wait != Timeout.Infinite)
+            {
+                return;
+            }
+        }
+
+        _added.Set();
+    }
+
     /// <summary>Accepts no further items. Those that wait are still taken.</summary>
     public void Complete()
     {
@@ -80,9 +107,11 @@ internal sealed class WorkQueue<T>
                 {
                     return _items.TryDequeue(out item);
                 }
+
+                (_wait, _nextWait) = (_nextWait, Timeout.Infinite);
             }
 
-            _added.Wait();
+            _added.Wait(_wait);
         }
     }
 
