@@ -210,16 +210,24 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             {
                 _streams--;
             }
-            else if (place is { IsClosed: false, IsKept: false } && _kept < placesMax / 32)
-            {
-                place.IsKept = true;
-                _kept++;
-            }
             else if (place is { IsClosed: false, IsKept: false })
             {
-                place.Since = time.GetTimestamp();
-                _silent.AddLast(place.Node);
+                KeepOrOffer(place);
             }
+        }
+    }
+
+    private void KeepOrOffer(Place place)
+    {
+        if (_kept < placesMax / 32)
+        {
+            place.IsKept = true;
+            _kept++;
+        }
+        else
+        {
+            place.Since = time.GetTimestamp();
+            _silent.AddLast(place.Node);
         }
     }
 
