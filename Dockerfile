@@ -1,4 +1,6 @@
-# docker build -t raftsim . && docker run -p 4646:4646 -v raftsim:/data raftsim server --name s1 --data-dir /data --http 0.0.0.0:4646 --acl
+# docker build -t raftsim . && docker network create raftsim
+# for n in 1 2 3; do docker run -d --name s$n --network raftsim -p 127.0.0.1:46$((3 + n))6:4646 -v s$n:/data raftsim \
+#   server --name s$n --data-dir /data --http 0.0.0.0:4646 --rpc 0.0.0.0:4647 --peers s1=s1:4647,s2=s2:4647,s3=s3:4647; done
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
@@ -9,6 +11,9 @@ RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /opt/raftsim
 ENV PATH=/opt/raftsim:$PATH
+# A new volume gets the owner of this folder. Kubernetes needs the user as a number.
+RUN install -d -o $APP_UID -g $APP_UID -m 700 /data
+USER $APP_UID
 VOLUME /data
 EXPOSE 4646 4647
 ENTRYPOINT ["/opt/raftsim/raftsim"]

@@ -26,6 +26,8 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # The user of the image must be able to write the results.
+      securityContext: { fsGroup: 1654 }
       containers:
         - name: simulate
           image: REGISTRY/raftsim:1

@@ -18,7 +18,7 @@ job "raftsim-campaign" {
       unlimited = false
     }
 
-    # A folder that all clients share.
+    # A folder that all clients share. The user of the image, 1654, must be able to write there.
     volume "results" {
       type   = "host"
       source = "raftsim-results"

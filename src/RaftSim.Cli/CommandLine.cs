@@ -9,6 +9,7 @@ using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Completion;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Syntax;
+using RaftSim.Client;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli;
@@ -32,8 +33,17 @@ public static class CommandLine
         ArgumentNullException.ThrowIfNull(args);
         ArgumentNullException.ThrowIfNull(terminal);
         terminal = PlainText.Guard(terminal);
-        RootCommand root = CreateRoot(terminal);
-        ParseResult parsed = root.Parse(new OneDash(root).Normalize(args));
+
+        // Creating all commands takes longer than most of them run. Only help, completion and corrections need the others.
+        ParseResult? parsed = args is [string name, ..] && Create(name, terminal) is { } named
+            ? Parse(new RootCommand { named }, args)
+            : null;
+        if (parsed is null || parsed.Action != parsed.CommandResult.Command.Action || parsed.Action is null
+            || Mistakes.AreIn(parsed))
+        {
+            parsed = Parse(CreateRoot(terminal), args);
+        }
+
         if (Mistakes.AreIn(parsed) && parsed.Action is not Suggestions)
         {
             return Fail(terminal, Mistakes.Explain(parsed));
@@ -61,7 +71,7 @@ public static class CommandLine
             return Fail(terminal, e.Message, prefix: "");
         }
         catch (Exception e) when (e is UsageException or ServerFailedException or DataFolderException
-            or IOException or UnauthorizedAccessException)
+            or SettingException or IOException or UnauthorizedAccessException)
         {
             return Fail(terminal, e.Message);
         }
@@ -75,21 +85,11 @@ public static class CommandLine
     /// <summary>Creates the root command with all commands.</summary>
     internal static RootCommand CreateRoot(Terminal terminal)
     {
-        RootCommand root = new(Description)
-        {
-            ClusterCommand.Create(terminal),
-            ServerCommand.Create(terminal),
-            StatusCommand.Create(terminal),
-            VarCommand.Create(terminal),
-            SimulateCommand.Create(terminal),
-            WhatIfCommand.Create(terminal),
-            StorageCommand.Create(terminal),
-            AutopilotCommand.Create(terminal),
-            OperatorCommand.Create(terminal),
-            AclCommand.Create(terminal),
-            TlsCommand.Create(terminal),
-            CompletionCommand.Create(terminal),
-        };
+        RootCommand root = new(Description);
+        string[] names =
+            ["cluster", "server", "status", "var", "simulate", "what-if", "storage", "autopilot", "operator", "acl", "tls"];
+        Array.ForEach(names, name => root.Add(Create(name, terminal)!));
+        root.Add(CompletionCommand.Create(terminal));
         GroupedHelp help = new(terminal);
         root.Add(HelpCommand.Create(root, help));
         root.Add(new Command("version", "Prints the version of this program.") { Action = new VersionLine() });
@@ -110,6 +110,25 @@ public static class CommandLine
         string line = PlainText.Cell(Secrets.Hide(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
         return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
     }
+
+    private static ParseResult Parse(RootCommand root, IReadOnlyList<string> args) =>
+        root.Parse(new OneDash(root).Normalize(args));
+
+    private static Command? Create(string name, Terminal terminal) => name switch
+    {
+        "cluster" => ClusterCommand.Create(terminal),
+        "server" => ServerCommand.Create(terminal),
+        "status" => StatusCommand.Create(terminal),
+        "var" => VarCommand.Create(terminal),
+        "simulate" => SimulateCommand.Create(terminal),
+        "what-if" => WhatIfCommand.Create(terminal),
+        "storage" => StorageCommand.Create(terminal),
+        "autopilot" => AutopilotCommand.Create(terminal),
+        "operator" => OperatorCommand.Create(terminal),
+        "acl" => AclCommand.Create(terminal),
+        "tls" => TlsCommand.Create(terminal),
+        _ => null,
+    };
 
     private static int Fail(Terminal terminal, string error, string prefix = "error: ")
     {

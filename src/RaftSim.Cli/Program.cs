@@ -12,5 +12,10 @@ if (args is ["what-if", ..])
 }
 
 Signals.ResetInherited();
+if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
+{
+    ClientWarmUp.Begin();
+}
+
 using Interruption interruption = new();
 return await CommandLine.RunAsync(args, Terminal.OfProcess(interruption));

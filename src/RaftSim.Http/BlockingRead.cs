@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftSim.Http.Go;
+using RaftSim.Raft;
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http;
@@ -32,7 +34,7 @@ internal static class BlockingRead
     /// <summary>Sets the headers that say how old the reply may be.</summary>
     public static async Task SetLeaderAsync(ApiRequest request, bool isStale)
     {
-        AgentReply? own = isStale
+        AgentReply? own = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader }
             ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
                 as AgentReply
             : null;

@@ -1,4 +1,5 @@
-using System.Text.Json.Nodes;
+using System.Buffers;
+using System.Text.Json;
 using RaftSim.Http;
 
 namespace RaftSim.Variables;
@@ -13,24 +14,45 @@ internal static class NomadForm
     public static string NamespaceOf(ApiCall call) => call.Parameter("namespace") is { Length: > 0 } space ? space : Default;
 
     /// <summary>Returns the JSON of a variable. The caller removes the items and the lock if they must stay secret.</summary>
-    public static JsonObject JsonOf(Variable variable, string space = Default)
+    public static ReadOnlyMemory<byte> JsonOf(Variable variable, string space = Default)
     {
-        JsonObject json = new() { ["CreateIndex"] = variable.Created.Index, ["CreateTime"] = variable.Created.Time };
+        ArrayBufferWriter<byte> bytes = new(1_024);
+        using Utf8JsonWriter json = new(bytes);
+        Write(json, variable, space);
+        json.Flush();
+        return bytes.WrittenMemory;
+    }
+
+    /// <summary>Writes that JSON.</summary>
+    public static void Write(Utf8JsonWriter json, Variable variable, string space = Default)
+    {
+        json.WriteStartObject();
+        json.WriteNumber("CreateIndex"u8, variable.Created.Index);
+        json.WriteNumber("CreateTime"u8, variable.Created.Time);
         if (variable.Items is { Count: > 0 } items)
         {
-            json["Items"] = new JsonObject(items.OrderBy(static item => item.Key, StringComparer.Ordinal)
-                .Select(static item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value)));
+            json.WriteStartObject("Items"u8);
+            foreach (string key in items.Count == 1 ? items.Keys : items.Keys.Order(StringComparer.Ordinal))
+            {
+                json.WriteString(key, items[key]);
+            }
+
+            json.WriteEndObject();
         }
 
         if (variable.Lock?.Terms is var (id, ttl, delay))
         {
-            json["Lock"] = new JsonObject { ["TTL"] = ttl.ToString(), ["LockDelay"] = delay.ToString(), ["ID"] = id };
+            json.WriteStartObject("Lock"u8);
+            json.WriteString("TTL"u8, ttl.ToString());
+            json.WriteString("LockDelay"u8, delay.ToString());
+            json.WriteString("ID"u8, id);
+            json.WriteEndObject();
         }
 
-        json["ModifyIndex"] = variable.Modified.Index;
-        json["ModifyTime"] = variable.Modified.Time;
-        json["Namespace"] = space;
-        json["Path"] = variable.Path;
-        return json;
+        json.WriteNumber("ModifyIndex"u8, variable.Modified.Index);
+        json.WriteNumber("ModifyTime"u8, variable.Modified.Time);
+        json.WriteString("Namespace"u8, space);
+        json.WriteString("Path"u8, variable.Path);
+        json.WriteEndObject();
     }
 }

@@ -26,10 +26,11 @@ internal static class VariableReads
             isAllowed: caller => caller.May(PathCapabilities.Read, space, call.Name),
             read: async caller =>
             {
-                FoundVariables found = await QueryAsync(call, new ReadVariable(call.Name)).ConfigureAwait(false);
-                return space is Default && found.Variables is [var variable]
-                    ? (call.Json(ShownTo(caller, variable)), new LogIndex(variable.Modified.Index))
-                    : (ApiCall.Error(StatusCodes.Status404NotFound, "variable not found"), new LogIndex(found.Index));
+                byte[] query = ReplyQuery.Read(space is Default ? path : [], withLocks: caller.IsManagement);
+                var (index, _, body) = ReplyQuery.Parse(await call.QueryAsync(query).ConfigureAwait(false));
+                return body.IsEmpty
+                    ? (ApiCall.Error(StatusCodes.Status404NotFound, "variable not found"), index)
+                    : (call.WrittenJson(body), index);
             },
             isRelevant: changed => space is Default && changed.Span.SequenceEqual(path));
     }
@@ -67,16 +68,15 @@ internal static class VariableReads
         ListRule[]? rules = caller.IsManagement
             ? null
             : [.. caller.RulesFor(PathCapabilities.List, Default).Select(static one => new ListRule(one.Pattern, one.IsAllowed))];
-        ListVariables query = new(prefix, from ?? "", from is null ? 0 : Math.Min(size, ShortMax) + 1, Rules: rules);
-        FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
-        if (size > ShortMax && found.Variables.Count > ShortMax)
+        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortMax), Rules: from is null ? [] : rules);
+        var (index, next, body) = ReplyQuery.Parse(await call.QueryAsync(ReplyQuery.Page(query)).ConfigureAwait(false));
+        if (size > ShortMax && next is not null)
         {
-            return (call.JsonInParts(PartsAsync(call, caller, query, size)), new LogIndex(found.Index));
+            return (call.JsonInParts(PartsAsync(call, caller, query, size)), index);
         }
 
-        SetNext(call, found.Variables.ElementAtOrDefault(size));
-        JsonArray page = [.. found.Variables.Take(size).Select(variable => ShownTo(caller, variable))];
-        return (call.Json(page), new LogIndex(found.Index));
+        SetNext(call, next);
+        return (call.WrittenJson(body), index);
     }
 
     // Each part shows one moment. The header has the index of the first, so a caller that waits from there misses no change.
@@ -90,7 +90,7 @@ internal static class VariableReads
                 .Variables.ElementAtOrDefault(0)
             : found.Variables.ElementAtOrDefault(size);
         call.SetIndex(new(found.Index));
-        SetNext(call, end);
+        SetNext(call, end?.Path);
         while (true)
         {
             yield return found.Variables.Take(length).TakeWhile(IsOnPage).Select(variable => ShownTo(caller, variable));
@@ -105,11 +105,11 @@ internal static class VariableReads
         bool IsOnPage(Variable variable) => end is null || string.CompareOrdinal(variable.Path, end.Path) < 0;
     }
 
-    private static void SetNext(ApiCall call, Variable? next) =>
-        call.Context.Response.Headers["X-Nomad-NextToken"] = next is null ? null : TokenStart + next.Path;
+    private static void SetNext(ApiCall call, string? next) =>
+        call.Context.Response.Headers["X-Nomad-NextToken"] = next is null ? null : TokenStart + next;
 
-    private static JsonObject ShownTo(ApiCaller caller, Variable variable) =>
-        JsonOf(caller.IsManagement ? variable : variable with { Lock = null });
+    private static JsonNode ShownTo(ApiCaller caller, Variable variable) =>
+        JsonNode.Parse(JsonOf(caller.IsManagement ? variable : variable with { Lock = null }).Span)!;
 
     private static async Task<FoundVariables> QueryAsync(ApiCall call, VariableQuery query) => VariableJson.Serializer
         .Read<FoundVariables>(await call.QueryAsync(VariableJson.Serializer.ToBytes(query)).ConfigureAwait(false));

@@ -46,14 +46,14 @@ public sealed class VariableStore : IStateMachine
         }
     }
 
-    void IStateMachine.Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        Json.Write(Find(_table, Json.Read<VariableQuery>(query)), result);
+    void IStateMachine.Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Answer(_table, query, result);
 
     // A list may be long, so it is written beside the commands.
     Action<IBufferWriter<byte>>? IStateMachine.BeginQuery(ReadOnlyMemory<byte> query)
     {
         VariableTable table = _table;
-        return Json.Read<VariableQuery>(query) is ListVariables list ? result => Json.Write(Find(table, list), result) : null;
+        bool isSlow = ReplyQuery.Is(query) ? ReplyQuery.IsSlow(query) : Json.Read<VariableQuery>(query) is ListVariables;
+        return isSlow ? result => Answer(table, query, result) : null;
     }
 
     ulong? IStateMachine.GetStateChecksum() => unchecked(_table.Checksum + _table.Index);
@@ -61,6 +61,18 @@ public sealed class VariableStore : IStateMachine
     ISnapshotSource IStateMachine.Capture() => VariableSnapshot.Save(_table);
 
     ISnapshotSink IStateMachine.BeginRestore() => VariableSnapshot.Load(table => _table = table);
+
+    private static void Answer(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+    {
+        if (ReplyQuery.Is(query))
+        {
+            ReplyQuery.Answer(table, query, result);
+        }
+        else
+        {
+            Json.Write(Find(table, Json.Read<VariableQuery>(query)), result);
+        }
+    }
 
     private static FoundVariables Find(VariableTable table, VariableQuery query) => query switch
     {

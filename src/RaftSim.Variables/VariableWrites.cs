@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
 using RaftSim.Server;
@@ -153,9 +154,9 @@ internal static class VariableWrites
         return (answer.Outcome, command) switch
         {
             (Outcome.Done, DeleteVariable) => Results.NoContent(),
-            (Outcome.Done, SetVariable set) => call.Json(JsonOf(answer.Variable! with { Items = set.Items })),
-            (Outcome.Done, AcquireLock acquire) => call.Json(JsonOf(answer.Variable! with { Items = acquire.Items })),
-            (Outcome.Done, _) => call.Json(JsonOf(answer.Variable!)),
+            (Outcome.Done, SetVariable set) => call.WrittenJson(JsonOf(answer.Variable! with { Items = set.Items })),
+            (Outcome.Done, AcquireLock acquire) => call.WrittenJson(JsonOf(answer.Variable! with { Items = acquire.Items })),
+            (Outcome.Done, _) => call.WrittenJson(JsonOf(answer.Variable!)),
             (Outcome.NotFound, _) => Failure(StatusCodes.Status404NotFound, "variable doesn't exist"),
             (Outcome.NotLocked, _) => Failure(StatusCodes.Status409Conflict, "variable doesn't hold a lock"),
             (_, RenewLock) => Failure(StatusCodes.Status409Conflict, "attempting to modify locked variable"),
@@ -177,6 +178,6 @@ internal static class VariableWrites
                 ? held with { Terms = held.Terms with { Id = "" } }
                 : current.Lock,
         };
-        return call.Json(JsonOf(shown, space), StatusCodes.Status409Conflict, "text/plain; charset=utf-8");
+        return call.Json(JsonNode.Parse(JsonOf(shown, space).Span)!, StatusCodes.Status409Conflict, "text/plain; charset=utf-8");
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using RaftSim.Client;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Certificates;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands;
 
@@ -13,40 +14,46 @@ internal static class ApiOptions
     public const string TokenOption = "--token";
 
     private static readonly General _address = new(
-        "--address", "NOMAD_ADDR", "URL", $"The HTTP address of any server, {ApiAddress.Default} by default.");
+        "--address", NomadVariable.Address, "URL",
+        $"The HTTP address of any server, or several with commas. Default: {ApiAddress.Default}.");
 
     private static readonly General _region = new(
-        "--region", "NOMAD_REGION", "NAME", "The region to query, by default the server's own.");
+        "--region", NomadVariable.Region, "NAME", "The region to query, by default the server's own.");
 
     private static readonly General _namespace = new(
-        "--namespace", "NOMAD_NAMESPACE", "NAME",
+        "--namespace", NomadVariable.Namespace, "NAME",
             "The namespace to send with each request; servers and their settings are not namespaced.");
 
-    private static readonly General _token = new(TokenOption, "NOMAD_TOKEN", "TOKEN", "The ACL token, sent as X-Nomad-Token.");
+    private static readonly General _token = new(
+        TokenOption, NomadVariable.Token, "TOKEN", "The ACL token, sent as X-Nomad-Token.");
 
     private static readonly General _caCert = new(
-        "--ca-cert", "NOMAD_CACERT", "FILE", "A PEM file with the certificate authorities that verify the server.");
+        "--ca-cert", NomadVariable.CaCert, "FILE", "A PEM file with the certificate authorities that verify the server.");
 
     private static readonly General _caPath = new(
-        "--ca-path", "NOMAD_CAPATH", "DIR",
+        "--ca-path", NomadVariable.CaPath, "DIR",
             "A folder of PEM files with certificate authorities, used if --ca-cert is not given.");
 
     private static readonly General _clientCert = new(
-        "--client-cert", "NOMAD_CLIENT_CERT", "FILE", "A PEM file with the client certificate.");
+        "--client-cert", NomadVariable.ClientCert, "FILE", "A PEM file with the client certificate.");
 
-    private static readonly General _clientKey = new("--client-key", "NOMAD_CLIENT_KEY", "FILE",
+    private static readonly General _clientKey = new("--client-key", NomadVariable.ClientKey, "FILE",
         "A PEM file with the client certificate's private key.");
 
     private static readonly General _serverName = new(
-        "--tls-server-name", "NOMAD_TLS_SERVER_NAME", "NAME", "The name that the server's certificate must have.");
+        "--tls-server-name", NomadVariable.ServerName, "NAME", "The name that the server's certificate must have.");
 
     private static readonly General _skipVerify = new(
-        "--tls-skip-verify", "NOMAD_SKIP_VERIFY", null, "Accepts every certificate, so any program can pose as the server.");
+        "--tls-skip-verify", NomadVariable.SkipVerify, null,
+        "Accepts every certificate, so any program can pose as the server.");
 
     private static readonly General _noColor = new("--no-color", "NOMAD_CLI_NO_COLOR", null, "Prints plain text on a terminal.");
 
     private static readonly General _forceColor = new(
         "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Uses colours even in a file or a pipe.");
+
+    private static readonly General[] _access =
+        [_region, _namespace, _token, _caCert, _caPath, _clientCert, _clientKey, _serverName, _skipVerify, _noColor, _forceColor];
 
     /// <summary>Adds the options to a command, and returns the command.</summary>
     /// <remarks>
@@ -64,52 +71,56 @@ internal static class ApiOptions
     /// </summary>
     public static Command AddAccessTo(Command command)
     {
-        General[] all =
-        [
-            _region, _namespace, _token, _caCert, _caPath, _clientCert, _clientKey, _serverName, _skipVerify,
-            _noColor, _forceColor,
-        ];
-        Array.ForEach(all, general => command.Add(general.Create()));
+        Array.ForEach(_access, general => command.Add(general.Create()));
         command.Options.Single(static option => option.Name is "--tls-skip-verify").Aliases.Add("--insecure");
         return command;
     }
 
     /// <summary>Creates a client for the server and with the credentials that the options name.</summary>
-    public static OperatorClient Connect(ParseResult parsed, Terminal terminal) =>
-        Connect(parsed, terminal, "-address", _address.Read(parsed, terminal) ?? new("", ApiAddress.Default));
+    public static OperatorClient Connect(ParseResult parsed, Terminal terminal) => new(Read(parsed, terminal));
 
     /// <summary>Does the same for an address that another option contains.</summary>
     public static OperatorClient Connect(ParseResult parsed, Terminal terminal, string option, string address) =>
-        Connect(parsed, terminal, option, new GivenValue(option, address));
+        new(Read(parsed, terminal, new(option, address)));
 
-    private static OperatorClient Connect(ParseResult parsed, Terminal terminal, string option, GivenValue given)
+    /// <summary>
+    /// Does the same for a command that acts on the asked server itself, so that no other one can take its place.
+    /// </summary>
+    public static OperatorClient ConnectToOne(ParseResult parsed, Terminal terminal, string action) =>
+        _address.Read(parsed, terminal) is { } given && ApiAddress.ParseAll(given).Length > 1
+            ? throw (given with { Value = ApiAddress.Masked(given.Value) }).Broken($"must name only the server that {action}")
+            : Connect(parsed, terminal);
+
+    /// <summary>Returns the client's settings, perhaps with an address from another option.</summary>
+    public static ClusterClientOptions Read(ParseResult parsed, Terminal terminal, GivenValue? address = null)
     {
-        ApiAddress address = ApiAddress.Parse(given.Source, given.Value);
-        ApiCertificates certificates = new(
-            Read(_caCert), Read(_caPath), Read(_clientCert), Read(_clientKey), Read(_serverName),
-            SkipsVerify(parsed, terminal));
-        OperatorClient client = new(
-            address.Url, option, certificates.Load(terminal.Folder, new Uri(address.Url).IdnHost, terminal.Time));
-        client.AddParameter("region", Read(_region)?.Value);
-        client.AddParameter("namespace", Read(_namespace)?.Value);
-        client.Identify(Read(_token)?.Value, address.Login ?? terminal.Variable("NOMAD_HTTP_AUTH"));
-        return client;
+        return new()
+        {
+            Defaults = variable => Find(variable) switch
+            {
+                { } option => option.Read(parsed, terminal),
+                _ when variable is NomadVariable.Address => address ?? _address.Read(parsed, terminal),
+                _ => terminal.Variable(variable) is { } value ? new(variable, value) : null,
+            },
+            NameOf = variable => Find(variable)?.Option[1..] ?? address?.Source ?? "-address",
+            PathOf = file => OptionFile.PathOf(file, terminal.Folder),
+            Log = line => terminal.Error.WriteLine(CommandLine.LineOf(line)),
+            Time = terminal.Time,
+            IsInteractive = true,
+        };
 
-        GivenValue? Read(General general) => general.Read(parsed, terminal);
+        static General? Find(string variable) =>
+            Array.Find(_access, one => one.Variable.Equals(variable, StringComparison.Ordinal));
     }
 
     /// <summary>Whether an option or a variable about TLS is set.</summary>
     public static bool MentionsTls(ParseResult parsed, Terminal terminal) =>
         new[] { _caCert, _caPath, _clientCert, _serverName }.Any(general => general.Read(parsed, terminal) is not null)
-        || SkipsVerify(parsed, terminal);
+        || _skipVerify.Read(parsed, terminal)?.ToFlag() == true;
 
     /// <summary>Reads a variable that is true or false, in the spellings of Go. Without it, the result is false.</summary>
-    public static bool Switch(Terminal terminal, string variable) => terminal.Variable(variable) switch
-    {
-        "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
-        null or "0" or "f" or "F" or "false" or "False" or "FALSE" => false,
-        string other => throw new UsageException($"{variable} \"{other}\": must be true or false"),
-    };
+    public static bool Switch(Terminal terminal, string variable) =>
+        terminal.Variable(variable) is { } value && new GivenValue(variable, value).ToFlag();
 
     /// <summary>Returns the terminal for the answer, with plain text if the user wants no colour.</summary>
     public static Terminal Show(ParseResult parsed, Terminal terminal) =>
@@ -135,9 +146,6 @@ internal static class ApiOptions
         HelpName = helpName,
     };
 
-    private static bool SkipsVerify(ParseResult parsed, Terminal terminal) =>
-        _skipVerify.Flag(parsed) ?? Switch(terminal, _skipVerify.Variable);
-
     // As in Nomad, the variables about colour count with any value.
     private static bool IsOn(General colour, ParseResult parsed, Terminal terminal) =>
         colour.Flag(parsed) ?? (terminal.Variable(colour.Variable) is not null);
@@ -154,7 +162,7 @@ internal static class ApiOptions
 
         public GivenValue? Read(ParseResult parsed, Terminal terminal)
         {
-            if (parsed.GetValue<string?>(Option) is { Length: > 0 } value)
+            if ((ValueName is null ? Flag(parsed)?.ToString() : parsed.GetValue<string?>(Option)) is { Length: > 0 } value)
             {
                 return new(Option, value);
             }

@@ -67,8 +67,10 @@ internal static class JoinAndLeaveCommands
         // For Nomad, a word that means no member is a host name.
         string AddressOf(string text)
         {
-            ServerChoice choice = new(text, members.Select(static member => member.Label));
-            return HasPort(text) || choice.IsUnknown ? text : members.First(one => one.Label == choice.Require(Failure)).Join;
+            ServerChoice choice = new(text, members.Select(KnownServers.LabelOf));
+            return HasPort(text) || choice.IsUnknown
+                ? text
+                : members.First(one => KnownServers.LabelOf(one) == choice.Require(Failure)).JoinAddress;
         }
     }
 
@@ -78,7 +80,7 @@ internal static class JoinAndLeaveCommands
         string failure = $"Error force-leaving server {node}: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         ServerLabel[] members =
-            [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(static member => member.Label)];
+            [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(KnownServers.LabelOf)];
         ServerChoice choice = new(node, members);
         if (!choice.IsUnknown)
         {
@@ -105,7 +107,7 @@ internal static class JoinAndLeaveCommands
 
     private static async Task<int> LeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        using OperatorClient client = ApiOptions.ConnectToOne(parsed, terminal, "leaves");
         await client.AskAsync(HttpMethod.Put, "/v1/agent/leave", null, "Error leaving: ", cancellation);
         terminal.Out.WriteLine("Graceful leave complete");
         return 0;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using RaftSim.Client;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
@@ -18,38 +18,20 @@ internal static class KnownServers
     public static async Task<IEnumerable<ServerLabel>> InRaftAsync(
         OperatorClient client, string failure, CancellationToken cancellation)
     {
-        JsonObject reply = await client.AskObjectAsync(
-            HttpMethod.Get, "/v1/operator/raft/configuration", failure, cancellation, "Servers");
-        return reply["Servers"]!.AsArray()
-            .Select(static server => new ServerLabel($"{server!["ID"]}", $"{server["Node"]}", $"{server["Address"]}"));
+        RaftConfiguration raft = await client.ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, failure, cancellation);
+        return raft.Servers.Select(static server => new ServerLabel(server.Id, server.Name, server.Address));
     }
 
-    /// <summary>
-    /// Returns the members, each with the address at which others join it. Returns none if the token may not list them.
-    /// </summary>
-    public static async Task<IReadOnlyList<(ServerLabel Label, string Join)>> MembersAsync(
-        OperatorClient client, string failure, CancellationToken cancellation)
-    {
-        JsonObject? reply = (await client.PeekAsync("/v1/agent/members", failure, cancellation)).Body;
-        return
-        [
-            .. (reply?["Members"] as JsonArray ?? []).OfType<JsonObject>()
-                .Select(static member => (LabelOf(member), Combine($"{member["Addr"]}", $"{member["Port"]}"))),
-        ];
-    }
+    /// <summary>Returns the members; none if the token may not list them.</summary>
+    public static async Task<IReadOnlyList<ClusterMember>> MembersAsync(
+        OperatorClient client, string failure, CancellationToken cancellation) =>
+        (await client.PeekAsync(MemberList.Path, failure, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
 
     /// <summary>Returns what a member can be called.</summary>
-    public static ServerLabel LabelOf(JsonNode member)
-    {
-        JsonObject tags = member["Tags"] as JsonObject ?? [];
-        string address = Combine($"{tags["rpc_addr"] ?? member["Addr"]}", $"{tags["port"]}");
-        return new($"{tags["id"]}", $"{member["Name"]}", address, $"{tags["region"]}");
-    }
+    public static ServerLabel LabelOf(ClusterMember member) =>
+        new(member.Tag("id"), member.Name, member.RaftAddress, member.Tag("region"));
 
     /// <summary>Returns the chosen server, or fails with the line that lists the servers.</summary>
     public static ServerLabel Require(this ServerChoice choice, string failure) =>
         choice.Server ?? throw UsageException.Whole(failure + choice.Problem);
-
-    private static string Combine(string host, string port) =>
-        host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
 }

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands;
 
@@ -40,11 +40,11 @@ internal static class MembersCommand
         bool showsHint = ApiOptions.Switch(terminal, "NOMAD_CLI_SHOW_HINTS");
         if (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, "/v1/agent/members", null, Failure, cancellation));
+            terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, MemberList.Path, null, Failure, cancellation));
             return 0;
         }
 
-        JsonObject reply = await client.AskObjectAsync(HttpMethod.Get, "/v1/agent/members", Failure, cancellation, "Members");
+        MemberList list = await client.ReadAsync(MemberList.Path, MemberList.Read, Failure, cancellation);
         string leader = "";
         UsageException? unknown = null;
         try
@@ -59,7 +59,7 @@ internal static class MembersCommand
         bool isVerbose = parsed.GetValue(_verbose);
         string[][] rows =
         [
-            .. reply["Members"]!.AsArray().Select(member => RowOf(member!, leader, isVerbose))
+            .. list.Members.Select(member => RowOf(member, leader, isVerbose))
                 .OrderBy(static row => row[0], StringComparer.Ordinal),
         ];
         TextTable.Print(
@@ -74,19 +74,16 @@ internal static class MembersCommand
             : throw UsageException.Whole($"Error determining leaders: {unknown.Message}");
     }
 
-    private static string[] RowOf(JsonNode member, string leader, bool isVerbose)
+    private static string[] RowOf(ClusterMember member, string leader, bool isVerbose)
     {
-        JsonObject tags = member["Tags"] as JsonObject ?? [];
-        string host = $"{member["Addr"]}";
-        string address = (host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host) + $":{tags["port"]}";
         string[] row =
         [
-            $"{member["Name"]}", host, $"{member["Port"]}", $"{member["Status"]}",
-            string.Equals(address, leader, StringComparison.Ordinal) ? "true" : "false", $"{tags["raft_vsn"]}",
-            $"{tags["build"]}", $"{tags["dc"]}", $"{tags["region"]}",
+            member.Name, member.Host, member.Port, member.Status,
+            string.Equals(member.RaftAddress, leader, StringComparison.Ordinal) ? "true" : "false", member.Tag("raft_vsn"),
+            member.Tag("build"), member.Tag("dc"), member.Tag("region"),
         ];
         return isVerbose
-            ? [.. row, $"{member["ProtocolCur"]}", string.Join(',', tags.Select(static tag => $"{tag.Key}={tag.Value}"))]
+            ? [.. row, member.Protocol, string.Join(',', member.Tags.Select(static tag => $"{tag.Key}={tag.Value}"))]
             : row;
     }
 }

@@ -43,7 +43,7 @@ internal static class OperatorCommand
     private static async Task<int> ExplainAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        string answer = await client.GetAsync("/v1/operator/autopilot/explain", cancellation);
+        string answer = await client.AskAsync(HttpMethod.Get, "/v1/operator/autopilot/explain", null, "error: ", cancellation);
         try
         {
             answer = parsed.GetValue(_server) is { } server ? OnlyAbout(server, answer) : answer;

@@ -60,6 +60,7 @@ internal static class SnapshotCommands
         }
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        await client.ChooseServerAsync(cancellation);
         string unfinished = file + ".tmp";
         bool isComplete = false;
         try
@@ -96,6 +97,7 @@ internal static class SnapshotCommands
     private static async Task<int> RestoreAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        await client.ChooseServerAsync(cancellation);
         await using FileStream archive = Open(FileOf(parsed, terminal));
         using (TransferProgress progress = new(ApiOptions.Show(parsed, terminal)))
         {

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
@@ -49,6 +50,11 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
                 }
             });
         web.MapVariables(server);
+        if (server is ServerHost host)
+        {
+            web.MapGet("/ready", context => AnswerReadyAsync(host, context));
+        }
+
         if (lab is not null)
         {
             web.MapGroup(PageVariables.LabPrefix).MapVariables(new AnyServer(server, lab));
@@ -89,6 +95,18 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         {
             await web.DisposeAsync();
         }
+    }
+
+    // Unlike Nomad's /v1/agent/health, it waits for the log and the vote, so that a rolling update keeps the majority.
+    private static async Task AnswerReadyAsync(ServerHost server, HttpContext context)
+    {
+        RaftHealthCheck check = new(server, RaftHealthCheckExtensions.UsualTimeout);
+        HealthCheckResult result =
+            await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
+        int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
+
+        // The description names servers, and this path needs no token.
+        await Results.Text($"{result.Status}", statusCode: status).ExecuteAsync(context);
     }
 
     private async Task HoldAsync(RequestDelegate next, HttpContext context)

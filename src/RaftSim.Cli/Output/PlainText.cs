@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Spectre.Console;
@@ -12,12 +11,6 @@ namespace RaftSim.Cli.Output;
 /// </summary>
 internal static class PlainText
 {
-    private static readonly SearchValues<char> _active = SearchValues.Create(
-    [
-        .. Enumerable.Range(0, 0x2070).Select(static code => (char)code).Where(static letter =>
-            char.IsControl(letter) || letter is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069')),
-    ]);
-
     /// <summary>Returns a terminal with the same outputs, to which only text can be written.</summary>
     public static Terminal Guard(Terminal terminal)
     {
@@ -49,9 +42,12 @@ internal static class PlainText
     /// <summary>Returns a text that stays within its line, such as a cell of a table.</summary>
     public static string Cell(string text) => Escape(text, keepsLines: false);
 
+    private static bool IsActive(char letter) =>
+        char.IsControl(letter) || letter is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
+
     private static string Escape(string text, bool keepsLines)
     {
-        if (!text.AsSpan().ContainsAny(_active))
+        if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
         {
             return text;
         }
@@ -59,7 +55,7 @@ internal static class PlainText
         StringBuilder plain = new(text.Length);
         for (int i = 0; i < text.Length; i++)
         {
-            bool isKept = !_active.Contains(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
+            bool isKept = !IsActive(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
             _ = isKept ? plain.Append(text[i]) : plain.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}");
         }
 
@@ -89,7 +85,7 @@ internal static class PlainText
         public Measurement Measure(RenderOptions options, int maxWidth) => inner.Measure(options, maxWidth);
 
         public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => inner.Render(options, maxWidth)
-            .Select(static segment => segment.IsControlCode || segment.IsLineBreak || !segment.Text.AsSpan().ContainsAny(_active)
+            .Select(static segment => segment.IsControlCode || segment.IsLineBreak || !segment.Text.Any(IsActive)
                 ? segment
                 : new Segment(Escape(segment.Text, keepsLines: true), segment.Style));
     }

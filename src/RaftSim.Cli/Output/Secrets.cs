@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Output;
 
@@ -6,7 +7,7 @@ namespace RaftSim.Cli.Output;
 internal static partial class Secrets
 {
     /// <summary>The text that appears in place of a secret.</summary>
-    public const string Mask = "***";
+    public const string Mask = ApiAddress.Mask;
 
     /// <summary>Returns a message without the logins of the addresses in it.</summary>
     public static string Hide(string message) => Login().Replace(message, Mask);

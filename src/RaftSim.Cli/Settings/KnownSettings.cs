@@ -77,7 +77,7 @@ public static class KnownSettings
     /// <summary>The members that a new server asks to admit it.</summary>
     public static Setting Join { get; } = new("join", Server, Setting.List,
         "IP:PORT,…: the Raft addresses of any members of a running cluster, which admits this server; with none, it waits for "
-        + "'server join'. Use instead of --peers at the first start",
+        + "'server join'. With --peers, the listed servers form a cluster if no member answers",
         "it forms a cluster with --peers");
 
     /// <summary>The address at which other servers reach this one.</summary>

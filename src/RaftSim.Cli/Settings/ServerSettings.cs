@@ -66,8 +66,8 @@ internal static class ServerSettings
                 ?? throw new UsageException("--data-dir: must be given, unless --ephemeral keeps everything in memory");
         }
 
-        ApplyPeers(values, options);
         ApplyJoin(values, options);
+        ApplyPeers(values, options);
         values.Require(options);
         return options;
     }
@@ -135,38 +135,37 @@ internal static class ServerSettings
 
     private static void ApplyPeers(SettingValues values, RaftServerOptions options)
     {
-        string? advertised = values.TextOrNull(KnownSettings.Advertise);
-        if (values.TextOrNull(KnownSettings.Peers) is not { } text)
-        {
-            options.Address = advertised is null ? default : PeerList.ParseAddresses(
-                advertised, rule => values.Wrong(KnownSettings.Advertise, rule)).First();
-            RefuseWildcard(values, options);
-            return;
-        }
-
-        if (advertised is not null)
-        {
-            throw values.Wrong(KnownSettings.Advertise,
-                "must not be given together with --peers, which already contains this address");
-        }
-
-        foreach (ListedPeer peer in PeerList.Parse(text, rule => values.Wrong(KnownSettings.Peers, rule)))
+        ServerAddress advertised = values.TextOrNull(KnownSettings.Advertise) is { } own
+            ? PeerList.ParseAddresses(own, rule => values.Wrong(KnownSettings.Advertise, rule)).First()
+            : default;
+        foreach (ListedPeer peer in values.TextOrNull(KnownSettings.Peers) is { } text
+            ? PeerList.Parse(text, rule => values.Wrong(KnownSettings.Peers, rule)) : [])
         {
             options.Peers.Add(peer);
         }
 
-        options.Address = OwnAddress(values, options);
+        if ((options.WaitToJoin && options.Peers.Count > 0) || (options.Join.Count > 0 && options.Peers.Count == 1))
+        {
+            throw values.Wrong(KnownSettings.Join, options.WaitToJoin
+                ? "must not be given together with --peers: a server waits for a cluster or forms one"
+                : "must not be given together with --peers of only one server");
+        }
+
+        bool isListed = options.Join.Count == 0
+            ? options.Peers.Count > 0
+            : options.Peers.Any(peer => PeerList.IsNamed(peer, options.Name));
+        options.Address = isListed ? OwnAddress(values, options) : advertised;
+        if (!advertised.IsNone && !advertised.IsSameAs(options.Address))
+        {
+            throw values.Wrong(KnownSettings.Advertise, $"must be this server's address in --peers, {options.Address}");
+        }
+
+        RefuseWildcard(values, options);
     }
 
     private static void ApplyJoin(SettingValues values, RaftServerOptions options)
     {
         string text = values.TextOrNull(KnownSettings.Join) ?? "";
-        if (text.Length > 0 && options.Peers.Count > 0)
-        {
-            throw values.Wrong(
-                KnownSettings.Join, "must not be given together with --peers: a server joins a cluster or forms one");
-        }
-
         options.WaitToJoin = text is "none";
         foreach (ServerAddress member in text is "" or "none"
             ? [] : PeerList.ParseAddresses(text, rule => values.Wrong(KnownSettings.Join, rule)))

@@ -35,7 +35,8 @@ public sealed record ServerOptions
 
     /// <summary>
     /// The addresses of members of an existing cluster. A server that belongs to no cluster asks them for admission until it
-    /// is admitted, and does not form a cluster itself. <see cref="Peers"/> must then contain only this server. Default: none.
+    /// is admitted. It forms no cluster itself, unless <see cref="Peers"/> lists it with others and no member answers within
+    /// <see cref="FormationDelay"/>. So all servers can have the same settings. Default: none.
     /// </summary>
     public IReadOnlyList<ServerAddress> Join { get; init; } = [];
 
@@ -243,6 +244,9 @@ public sealed record ServerOptions
     /// <summary>Whether <see cref="LogMemoryBytes"/> was set.</summary>
     internal bool HasLogMemoryBytes { get; private init; }
 
+    /// <summary>Whether it is one of several servers that are listed to form a cluster.</summary>
+    internal bool IsFounder => Peers is { Count: > 1 };
+
     /// <summary>
     /// Whether the server stops at a command that is not for its state machine, which <see cref="IStateMachine.IsAddedLater"/>.
     /// </summary>
@@ -332,13 +336,11 @@ public sealed record ServerOptions
     private void CheckJoin(SettingProblems problems)
     {
         IReadOnlyList<ServerAddress> join = Join ?? [];
-        bool joins = join.Count > 0 || WaitToJoin;
-        problems.Check(!joins || Peers is not { Count: > 1 }, join.Count > 0 ? nameof(Join) : nameof(WaitToJoin),
-            join.Count > 0 ? string.Join(", ", join) : WaitToJoin,
+        problems.Check(!WaitToJoin || !IsFounder, nameof(WaitToJoin), WaitToJoin,
             $"must not be given together with {nameof(Peers)}: a server joins a cluster or forms one");
         problems.Check(join.All(static address => !address.IsNone), nameof(Join), string.Join(", ", join), "must not be empty");
-        problems.Check(join.Count == 0 || join.Any(address => !address.IsSameAs(Address)), nameof(Join), string.Join(", ", join),
-            "must name a server other than this one");
+        problems.Check(join.Count == 0 || IsFounder || join.Any(address => !address.IsSameAs(Address)), nameof(Join),
+            string.Join(", ", join), "must name a server other than this one");
     }
 
     private static bool IsName(string? text) => !string.IsNullOrEmpty(text)

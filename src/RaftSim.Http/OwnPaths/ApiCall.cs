@@ -45,6 +45,13 @@ public sealed class ApiCall
         return answer with { ContentType = contentType ?? answer.ContentType };
     }
 
+    /// <summary>Does the same for JSON that is written already, which is faster.</summary>
+    /// <param name="body">Valid JSON in UTF-8, without indentation.</param>
+    public IResult WrittenJson(ReadOnlyMemory<byte> body) =>
+        _request.IsPretty || body.Span.Contains((byte)'\\')
+            ? Json(JsonNode.Parse(body.Span)!) // Nomad has its own layout and its own escapes.
+            : new Answer(StatusCodes.Status200OK, Answer.JsonType, body);
+
     /// <summary>
     /// Creates a reply with a JSON array of any length. Only a few of them are sent at a time, and only one part of each is in
     /// memory. Headers may be set until the first part is returned.
@@ -132,8 +139,8 @@ public sealed class ApiCall
         // This comes before the token is checked, because a follower may have to ask the leader for that.
         ConnectionPlaces.BeginQueries(Context);
         (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
-        using CancellationTokenSource ended = BlockingRead.EndOf(Context);
-        ended.CancelAfter(wait);
+        using CancellationTokenSource? ended = after == 0 ? null : BlockingRead.EndOf(Context);
+        ended?.CancelAfter(wait);
         LogIndex? first = null;
         while (true)
         {
@@ -142,7 +149,7 @@ public sealed class ApiCall
 
             // An index only falls when an archive is restored, which the caller must learn, too.
             first ??= index;
-            if (after == 0 || index.Value > after || index < first || ended.IsCancellationRequested)
+            if (ended is null || index.Value > after || index < first || ended.IsCancellationRequested)
             {
                 SetIndex(LogIndex.Max(index, new(1)));
                 await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);

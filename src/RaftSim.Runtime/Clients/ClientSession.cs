@@ -6,7 +6,8 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// A client session. It repeats each command, through one server after another, until it has the result, and the
 /// cluster still applies the command only once. Thread-safe. Up to <see cref="Limits.SessionWindow"/> commands are in
-/// progress at a time, and further ones wait for their turn. Source: dissertation §6.3.
+/// progress at a time, and further ones wait for their turn. <c>AddRaftServer</c> registers one that opens at its first
+/// command, and again after it has expired. Source: dissertation §6.3.
 /// </summary>
 public sealed class ClientSession : IAsyncDisposable
 {
@@ -20,6 +21,7 @@ public sealed class ClientSession : IAsyncDisposable
     private readonly SessionCalls _calls;
     private readonly Dictionary<SessionCall, TaskCompletionSource> _turns = [];
     private readonly CancellationTokenSource _isEnding = new();
+    private SessionKeeper? _keeper;
     private Task _keeping = Task.CompletedTask;
 
     private ClientSession(IReadOnlyList<IOperator> servers, ClientSessionOptions options)
@@ -31,7 +33,17 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>The session's name: the index of the entry that opened it.</summary>
-    public LogIndex Id => _calls.Id;
+    public LogIndex Id => _keeper?.Current?.Id ?? _calls.Id;
+
+    /// <summary>Whether it is still renewed.</summary>
+    internal bool IsKept => !_keeping.IsCompleted && !_isEnding.IsCancellationRequested;
+
+    /// <summary>Returns a session that passes its commands on to those of a <see cref="SessionKeeper"/>.</summary>
+    internal static ClientSession Lasting(IOperator server, ClientSessionOptions options) =>
+        new([server], options) { _keeper = new(server, options) };
+
+    /// <summary>Lets the session expire. Commands that are under way may still finish.</summary>
+    internal Task AbandonAsync() => _isEnding.IsCancellationRequested ? Task.CompletedTask : _isEnding.CancelAsync();
 
     /// <summary>
     /// Opens a session. Throws <see cref="ArgumentException"/> without servers or for a setting out of range, and
@@ -118,6 +130,17 @@ public sealed class ClientSession : IAsyncDisposable
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         RaftClient.AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
+    /// <summary>Has a typed command applied, and returns its answer with its <see cref="AppliedEntry.Index"/>.</summary>
+    /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        CommandReply reply = await ApplyWithIndexAsync(serializer.ToBytes(command), cancellationToken).ConfigureAwait(false);
+        return (serializer.Read<TAnswer>(reply.Result), reply.Index);
+    }
+
     /// <summary>
     /// Has a command applied once, like <c>ApplyAsync</c>, without an exception for errors. The answer is a
     /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large, or the
@@ -134,6 +157,11 @@ public sealed class ClientSession : IAsyncDisposable
         if (new ProposeRequest(payload).SizeProblem() is { } problem)
         {
             return new ErrorReply(ServerErrorKind.Refused, problem);
+        }
+
+        if (_keeper is not null)
+        {
+            return await _keeper.ProposeAsync(payload, _isEnding.Token, cancellationToken).ConfigureAwait(false);
         }
 
         ReadOnlyMemory<byte> command = RaftClient.Kept(payload, cancellationToken);
@@ -157,7 +185,7 @@ public sealed class ClientSession : IAsyncDisposable
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ServerReply> KeepAsync(CancellationToken cancellationToken = default) =>
-        AskAsync(_calls.Keep(_clock.Now), null, cancellationToken);
+        _keeper?.Current?.KeepAsync(cancellationToken) ?? AskAsync(_calls.Keep(_clock.Now), null, cancellationToken);
 
     /// <summary>
     /// Closes the session. Asks each server once until one has closed it, which takes as long as a server waits for a
@@ -172,7 +200,15 @@ public sealed class ClientSession : IAsyncDisposable
 
         await _isEnding.CancelAsync().ConfigureAwait(false);
         await _keeping.ConfigureAwait(false);
-        await AskAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
+        if (_keeper is null)
+        {
+            await AskAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
+        }
+        else if (_keeper.Current is { } current)
+        {
+            await current.DisposeAsync().ConfigureAwait(false);
+        }
+
         _isEnding.Dispose();
     }
 

@@ -203,6 +203,42 @@ public sealed class RaftClient(IOperator server)
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         AskTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
 
+    /// <summary>Has a typed command applied, and returns its answer with its <see cref="AppliedEntry.Index"/>.</summary>
+    /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TAnswer>(
+        TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        CommandReply reply = await ApplyWithIndexAsync(serializer.ToBytes(command), cancellationToken).ConfigureAwait(false);
+        return (serializer.Read<TAnswer>(reply.Result), reply.Index);
+    }
+
+    /// <summary>
+    /// Asks a typed query, and returns its answer with the index of the state, from which a watch can continue.
+    /// </summary>
+    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
+    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public async Task<(TResult Result, LogIndex Index)> QueryWithIndexAsync<TQuery, TResult>(
+        TQuery query, RaftSerializer serializer, bool stale = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        QueryReply reply = await QueryWithIndexAsync(serializer.ToBytes(query), stale, cancellationToken).ConfigureAwait(false);
+        return (serializer.Read<TResult>(reply.Result), reply.Index);
+    }
+
+    /// <summary>Like <see cref="WatchAsync"/>, but returns the events of each index as objects.</summary>
+    /// <typeparam name="TEvent">The type that the state machine publishes, not one that is derived from it.</typeparam>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
+    public IAsyncEnumerable<(IReadOnlyList<TEvent> Events, LogIndex Index)> WatchAsync<TEvent>(
+        LogIndex after, RaftSerializer serializer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        return WatchAsync(after, cancellationToken)
+            .Select(batch => ((IReadOnlyList<TEvent>)[.. batch.Events.Select(serializer.Read<TEvent>)], batch.Index));
+    }
+
     /// <summary>Opens a client session, whose commands are applied once, even if they have to be sent again.</summary>
     /// <param name="options">Settings; <see langword="null"/> for the defaults.</param>
     /// <param name="cancellationToken">Abandons the attempt.</param>

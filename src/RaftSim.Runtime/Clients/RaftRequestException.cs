@@ -34,10 +34,17 @@ public sealed class RaftRequestException : Exception
     /// <summary>The kind of failure.</summary>
     public RaftRequestError Error { get; }
 
-    /// <summary>
-    /// Whether nothing was done and the same request may succeed a little later. The matching HTTP status is 503.
-    /// </summary>
+    /// <summary>Whether nothing was done and the same request may succeed a little later.</summary>
     public bool IsTransient => Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
+
+    /// <summary>The status with which a web service should answer. It is 500 if the command may have been applied.</summary>
+    public int HttpStatus => Error switch
+    {
+        RaftRequestError.Refused => 400,
+        RaftRequestError.EventsLost => 410,
+        RaftRequestError.TooLarge => 413,
+        _ => IsTransient ? 503 : 500,
+    };
 
     internal static RaftRequestException Of(ErrorReply reply) => new(
         reply.Kind switch

@@ -76,7 +76,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
 public static class RaftHealthCheckExtensions
 {
     // Kubernetes waits a second for an answer.
-    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
+    internal static TimeSpan UsualTimeout => TimeSpan.FromMilliseconds(800);
 
     /// <summary>
     /// Adds a check for readiness of the server that <see cref="RaftServerExtensions"/> has added. It is healthy while
@@ -100,7 +100,7 @@ public static class RaftHealthCheckExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
             name,
-            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout ?? _timeout),
+            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout ?? UsualTimeout),
             failureStatus,
             tags));
     }

@@ -71,6 +71,7 @@ public sealed class RaftServerOptions
     /// <summary>
     /// All servers of the cluster to form, including this one. The list must be the same on every server. With an empty
     /// list the server forms a cluster alone. A leader admits listed servers, and others that ask (<see cref="Join"/>).
+    /// A server with <see cref="Join"/> need not be in the list.
     /// </summary>
     public IList<ListedPeer> Peers { get; } = [];
 
@@ -404,13 +405,20 @@ public sealed class RaftServerOptions
     internal ServerOptions ToServerOptions(ServerAddress address, WallTime wallClockOrigin) => _server with
     {
         Address = address,
-        Peers = Peers.Count == 0
+        Peers = Peers.Count == 0 || JoinsPeers(address)
             ? [new ListedPeer(Name ?? "", address)]
             : [.. Peers.Select(static peer => peer with { Name = peer.Name ?? "" })],
-        Join = [.. Join],
+        Join = [.. Join, .. JoinsPeers(address) ? Peers.Select(static peer => peer.Address).Except(Join) : []],
+        FormationDelay = FormationDelay == Duration.Zero && Peers.Count > 1 && Join.Count > 0
+            ? AnnounceInterval * 3
+            : FormationDelay,
         Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
         WallClockOrigin = wallClockOrigin,
         LogMemoryBytes = LogMemoryBytes,
         SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
+
+    // A later server that has the same settings as the founders.
+    private bool JoinsPeers(ServerAddress address) => Join.Count > 0
+        && !Peers.Any(peer => peer.Address.IsSameAs(address) || string.Equals(peer.Name, Name, StringComparison.Ordinal));
 }

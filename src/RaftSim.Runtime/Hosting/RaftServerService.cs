@@ -159,6 +159,9 @@ public static class RaftServerExtensions
         {
             Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
         });
+        services.TryAddSingleton(static provider => ClientSession.Lasting(
+            provider.GetRequiredService<IOperator>(),
+            new() { Time = provider.GetService<TimeProvider>() ?? TimeProvider.System }));
         services.AddHostedService<RaftServerService>();
         return services;
     }

@@ -2,7 +2,11 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
+#if CLIENT
+namespace RaftSim.Client.Tls;
+#else
 namespace RaftSim.Runtime;
+#endif
 
 /// <summary>A certificate of a chain, with what the checks need of it.</summary>
 /// <param name="Subject">Its subject.</param>

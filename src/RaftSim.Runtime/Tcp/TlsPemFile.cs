@@ -2,7 +2,11 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
+#if CLIENT
+namespace RaftSim.Client.Tls;
+#else
 namespace RaftSim.Runtime;
+#endif
 
 /// <summary>
 /// A file with certificates or keys in PEM form. As in Go, text around the blocks and blocks that cannot be read are skipped.

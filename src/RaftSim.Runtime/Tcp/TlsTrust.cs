@@ -1,6 +1,10 @@
 using System.Security.Cryptography.X509Certificates;
 
+#if CLIENT
+namespace RaftSim.Client.Tls;
+#else
 namespace RaftSim.Runtime;
+#endif
 
 /// <summary>
 /// The authorities that a server or a client trusts. As in Go, each of them ends a chain, also an intermediate authority or the

@@ -37,7 +37,7 @@ public sealed class ServerOptionsTests
         AssertRefused(_good with { Peers = [.. _good.Peers, .. _good.Peers] }, "10.0.0.1:4647", "must not be listed twice");
     }
 
-    // Goal: a server either joins a cluster or forms one, and cannot join itself.
+    // Goal: a server cannot join itself, unless it is a founder that has the same settings as all others.
     [Fact]
     public void A_server_joins_a_cluster_or_forms_one()
     {
@@ -47,7 +47,7 @@ public sealed class ServerOptionsTests
         AssertRefused(_good with { Join = [_address] }, "Join \"10.0.0.1:4647\"", "must name a server other than this one");
         AssertRefused(_good with { Join = [default] }, "Join \"\"", "must not be empty");
         ServerOptions listed = _good with { Peers = [.. _good.Peers, new("s2", other)] };
-        AssertRefused(listed with { Join = [other] }, "Join \"10.0.0.2:4647\"", "must not be given together with Peers");
+        (listed with { Join = [_address] }).Validate();
         AssertRefused(listed with { WaitToJoin = true }, "WaitToJoin True", "must not be given together with Peers");
     }
 

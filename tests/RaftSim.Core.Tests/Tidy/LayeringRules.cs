@@ -24,10 +24,14 @@ internal static partial class LayeringRules
         ["RaftSim.Simulation"] = ["RaftSim.Core"],
         ["RaftSim.Http"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.Grpc"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
+        ["RaftSim.Client"] = [],
         ["RaftSim.Variables"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.Cli"] =
-            ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation", "RaftSim.Variables"],
+        [
+            "RaftSim.Client", "RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",
+            "RaftSim.Variables",
+        ],
     };
 
     /// <summary>The folders of Core that have a rule.</summary>

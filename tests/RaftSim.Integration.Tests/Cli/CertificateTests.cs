@@ -50,7 +50,7 @@ public sealed class CertificateTests : IDisposable
     [InlineData("-ca-cert=none.pem", "error: --ca-cert none.pem: ")]
     [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: must contain a certificate in PEM form")]
     [InlineData("-client-cert=empty.pem", "error: --client-cert empty.pem: ")]
-    [InlineData("-client-key=empty.pem", "error: --client-key: needs --client-cert")]
+    [InlineData("-client-key=empty.pem", "error: --client-key: needs -client-cert")]
     public async Task An_unusable_file_is_reported(string option, string line)
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "empty.pem"), "");

@@ -60,7 +60,7 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
     /// <summary>Reads the cluster at an address.</summary>
     public static async Task<WhatIfCluster> ReadAsync(string address)
     {
-        using OperatorClient client = new(address, "--from", new());
+        using OperatorClient client = new(new() { Address = address });
         return await WhatIfCluster.ReadAsync(client, CancellationToken.None);
     }
 

@@ -44,7 +44,7 @@ public sealed class NomadVariableTests : IDisposable
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_TOKEN"] = "a\nb" };
         Assert.Equal(
-            "error: --token, NOMAD_TOKEN: must be printable ASCII characters",
+            "error: NOMAD_TOKEN: must be printable ASCII characters",
             await InProcess.FailAsync(_folder.Path, environment, "server", "members"));
     }
 }

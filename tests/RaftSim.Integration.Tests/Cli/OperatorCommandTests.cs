@@ -85,10 +85,10 @@ public sealed class OperatorCommandTests : IDisposable
         await using WebApplication api = await ServeAsync(new FakeOperator { HasLeader = false });
         string address = api.Urls.Single();
         Assert.Equal(
-            $"error: {address}/v1/operator/autopilot/explain answers 500: No cluster leader",
+            "error: Unexpected response code: 500 (No cluster leader)",
             await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address]));
         Assert.Equal(
-            $"error: {address}/x/v1/operator/autopilot/explain answers 404: Not Found",
+            "error: Unexpected response code: 404 ()",
             await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address + "/x"]));
     }
 

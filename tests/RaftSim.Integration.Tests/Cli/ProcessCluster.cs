@@ -37,6 +37,9 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     /// <summary>Returns the Raft address of a server.</summary>
     public string AddressOf(int server) => $"127.0.0.1:{_ports[3 + server]}";
 
+    /// <summary>Returns the HTTP address of a server.</summary>
+    public string UrlOf(int server) => $"http://127.0.0.1:{_ports[server]}";
+
     /// <summary>Returns the data folder of a server.</summary>
     public string FolderOf(int server) => Path.Combine(_folder.Path, $"s{server + 1}");
 

@@ -35,8 +35,11 @@ internal sealed class ScriptedServer : IAsyncDisposable
         });
     }
 
+    /// <summary>Its address.</summary>
+    public string Url => _web.Urls.Single();
+
     /// <summary>The option that names this server.</summary>
-    public string Option => "-address=" + _web.Urls.Single();
+    public string Option => "-address=" + Url;
 
     /// <summary>Each request so far, as "METHOD PATH BODY".</summary>
     public string[] Requests => [.. _requests];

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
 using RaftSim.Cli.Commands.Status;
+using RaftSim.Client;
 using RaftSim.Conformance;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -113,13 +114,14 @@ public sealed class StatusScreenTests
     {
         StatusAnswers answers = AnswersOf(new("n1"), new("n2"), new("n3")) with
         {
-            Explanation = JsonNode.Parse("""
+            Explanation = JsonFields.Parse("""
                 {"Problem":"","Servers":[
                   {"ID":"id-n2","Name":"n2.global","Outlook":"will promote n2.global in the next round: healthy for 11s"},
                   {"ID":"id-n3","Name":"n3.global","Outlook":"will promote n3.global in the next round: healthy for 12s"}]}
-                """)!.AsObject(),
+                """),
         };
-        answers.Health!["Upgrade"] = new JsonObject { ["Status"] = "await-new-servers", ["TargetVersion"] = "2.0.0" };
+        JsonFields upgrade = JsonFields.Parse("""{"Upgrade":{"Status":"await-new-servers","TargetVersion":"2.0.0"}}""");
+        answers = answers with { Health = answers.Health! with { Json = upgrade } };
         Assert.Contains(
             "Upgrade    to 2.0.0: autopilot waits for more new servers\n"
                 + "Autopilot  will promote n2, n3 in the next round: healthy for 11s\n",
@@ -130,24 +132,12 @@ public sealed class StatusScreenTests
     [Fact]
     public void Malformed_answers_do_no_harm()
     {
-        StatusAnswers valid = AnswersOf(new("n1"), new("n2") { Status = "failed", IsHealthy = false });
-        string sample = new JsonArray(valid.Raft, valid.Members, valid.Health, valid.Settings).ToJsonString();
-        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([sample], text =>
+        FakeServer[] servers = [new("n1"), new("n2") { Status = "failed", IsHealthy = false }];
+        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([RepliesOf(servers)], text =>
         {
-            string body = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
-            if (StatusAnswers.Read(new(200, "", body)) is not JsonArray { Count: 4 } parts)
-            {
-                return "no answers";
-            }
-
-            _ = Screen(valid with
-            {
-                Raft = parts[0] as JsonObject,
-                Members = parts[1] as JsonObject,
-                Health = parts[2] as JsonObject,
-                Settings = parts[3] as JsonObject,
-            });
-            return null;
+            StatusAnswers answers = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
+            _ = Screen(answers);
+            return answers.Raft is null ? "no configuration" : null;
         });
     }
 
@@ -159,22 +149,33 @@ public sealed class StatusScreenTests
     }
 
     // The first server leads.
-    private static StatusAnswers AnswersOf(params FakeServer[] servers)
+    private static StatusAnswers AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
+
+    private static StatusAnswers Read(FakeServer[] servers, string replies)
     {
-        FakeServer[] peers = [.. servers.Where(static server => server.IsInRaft)];
+        ApiReply all = new(200, "", replies);
         return new()
         {
             Leader = $"{servers[0].Id}:1",
-            Peers = [.. peers.Select(static server => $"{server.Id}:1")],
-            Raft = new() { ["Servers"] = new JsonArray([.. peers.Select(Peer)]) },
-            Health = new() { ["Servers"] = new JsonArray([.. peers.Select(Peer)]) },
-            Members = new()
-            {
-                ["ServerName"] = servers[0].Name,
-                ["Members"] = new JsonArray([.. servers.Where(static server => server.Status is not null).Select(Member)]),
-            },
-            Settings = new() { ["LastContactThreshold"] = "200ms", ["ServerStabilizationTime"] = "10s", ["MinQuorum"] = 0 },
+            Peers = [.. servers.Where(static server => server.IsInRaft).Select(static server => $"{server.Id}:1")],
+            Raft = all.TryRead(static json => RaftConfiguration.Read(json["Raft"])),
+            Health = all.TryRead(ClusterHealth.Read),
+            Members = all.TryRead(MemberList.Read),
+            Settings = all.TryRead(AutopilotConfiguration.Read),
         };
+    }
+
+    private static string RepliesOf(FakeServer[] servers)
+    {
+        FakeServer[] peers = [.. servers.Where(static server => server.IsInRaft)];
+        return new JsonObject
+        {
+            ["Raft"] = new JsonObject { ["Servers"] = new JsonArray([.. peers.Select(Peer)]) },
+            ["Servers"] = new JsonArray([.. peers.Select(Peer)]),
+            ["ServerName"] = servers[0].Name,
+            ["Members"] = new JsonArray([.. servers.Where(static server => server.Status is not null).Select(Member)]),
+            ["LastContactThreshold"] = "200ms", ["ServerStabilizationTime"] = "10s", ["CleanupDeadServers"] = true,
+        }.ToJsonString();
 
         JsonObject Peer(FakeServer server) => new()
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftSim.Cli;
 using RaftSim.Cli.Commands.Vars;
+using RaftSim.Client;
 using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -44,7 +45,8 @@ public sealed class VarInputTests : IDisposable
 
         string[] request = Assert.Single(server.Requests).Split(' ', 3);
         Assert.Equal("/v1/var/" + target, request[1]);
-        Assert.Equal(items, string.Join(' ', VarData.Read<VarData>(request[2]).Items!.Select(one => $"{one.Key}={one.Value}")));
+        Assert.Equal(
+            items, string.Join(' ', VarInput.Parse(request[2], isHcl: false).Items!.Select(one => $"{one.Key}={one.Value}")));
     }
 
     // Goal: a mistake gets one line with the value and the rule, and nothing is sent.

@@ -73,8 +73,8 @@ public sealed class WhatIfClusterTests : IDisposable
     // Goal: a refusal, or an answer of another program, is an error of one line.
     [Theory]
     [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied); --token must give a token that")]
-    [InlineData(200, "{}", "did not respond like Nomad's API: Servers is missing")]
-    [InlineData(200, "<html>", "did not respond like a RaftSim server: ")]
+    [InlineData(200, "{}", "did not respond like Nomad's API: it has no list of Servers")]
+    [InlineData(200, "<html>", "did not respond like Nomad's API: it is not JSON")]
     [InlineData(200, "[1]", "did not respond like Nomad's API: ")]
     public async Task An_address_that_is_not_a_cluster_is_reported_in_one_line(int status, string body, string told)
     {

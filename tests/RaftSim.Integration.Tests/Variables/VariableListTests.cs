@@ -102,7 +102,7 @@ public sealed class VariableListTests
             ServerReply reply = await server.RequestAsync(request, cancellationToken);
             if (reply is QueryReply answer)
             {
-                Most = Math.Max(Most, VariableJson.Serializer.Read<FoundVariables>(answer.Result).Variables.Count);
+                Most = Math.Max(Most, answer.Result.Span.Count("\"Path\":"u8));
             }
 
             return reply;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
@@ -82,20 +83,20 @@ internal sealed class RollingRestart(
         await terminal.Out.WriteLineAsync(count == 1 ? "1 server was restarted." : $"{count} servers were restarted.");
     }
 
-    private static bool Leads(RestartServer server, ClusterLook look) => look.Named(server.Label.Node).Leads;
+    private static bool Leads(RestartServer server, ClusterLook look) => look.Named(server.Label.Node).IsLeader;
 
     // The leader may change at any time, so the order is decided again before each restart.
     private RestartServer[] InOrder(ClusterLook look) => [.. Waiting.OrderBy(server => Leads(server, look))];
 
     // A server that has been restarted is preferred, because it has the new version.
-    private ClusterPeer? SuccessorOf(RestartServer server, ClusterLook look) => Leads(server, look)
-        ? look.Peers.Where(static peer => peer is { Votes: true, Leads: false })
+    private RaftPeer? SuccessorOf(RestartServer server, ClusterLook look) => Leads(server, look)
+        ? look.Peers.Where(static peer => peer is { IsVoter: true, IsLeader: false })
             .OrderByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal)).FirstOrDefault()
         : null;
 
-    private string NameOf(ClusterPeer peer) =>
-        servers.FirstOrDefault(server => string.Equals(server.Label.Node, peer.Node, StringComparison.Ordinal))?.Name
-        ?? peer.Node;
+    private string NameOf(RaftPeer peer) =>
+        servers.FirstOrDefault(server => string.Equals(server.Label.Node, peer.Name, StringComparison.Ordinal))?.Name
+        ?? peer.Name;
 
     // Returns when the cluster can lose the next server, and that server does not lead.
     private async Task<ClusterLook> AwaitTurnAsync()
@@ -141,7 +142,7 @@ internal sealed class RollingRestart(
         ServerSelf? self = null;
         ClusterLook after = await AwaitAsync(server.Name, CheckBackAsync, wasWell: false);
         double seconds = terminal.Time.GetElapsedTime(began).TotalSeconds;
-        string role = after.PeerOf(self!).Votes ? "voting" : "without a vote";
+        string role = after.PeerOf(self!).IsVoter ? "voting" : "without a vote";
         Say(server.Name, string.Create(
             CultureInfo.InvariantCulture, $"back after {seconds:0}s with version {self!.Version}: healthy, caught up, {role}"));
 
@@ -154,7 +155,7 @@ internal sealed class RollingRestart(
                 ? await server.SelfAsync(cancellation)
                 : throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");
             ClusterLook look = await CheckWellAsync();
-            ClusterPeer[] demoted = [.. before.Peers.Where(peer => !look.Named(peer.Node).Votes && peer.Votes)];
+            RaftPeer[] demoted = [.. before.Peers.Where(peer => !look.Named(peer.Name).IsVoter && peer.IsVoter)];
 
             // With zones or during an upgrade, autopilot may give the vote to another server for good.
             return look.Voters < before.Voters && demoted is [var first, ..]
@@ -172,7 +173,7 @@ internal sealed class RollingRestart(
 
     private void RequireMajority(ClusterLook look)
     {
-        if (!AllowsOutage && look.Voters < VotersMin && Waiting.Any(server => look.Named(server.Label.Node).Votes))
+        if (!AllowsOutage && look.Voters < VotersMin && Waiting.Any(server => look.Named(server.Label.Node).IsVoter))
         {
             throw new UsageException($"the cluster cannot lose a voter, because it has only {look.Voters}; "
                 + $"{RollingRestartCommand.AllowOutage} accepts that writes pause");
@@ -188,15 +189,15 @@ internal sealed class RollingRestart(
         foreach (RestartServer server in servers)
         {
             ServerSelf self = await server.SelfAsync(cancellation);
-            ClusterPeer peer = look.PeerOf(self);
-            _healthInterval = peer.Leads || _healthInterval == default ? self.HealthInterval.ToTimeSpan() : _healthInterval;
-            if (self.Applied < look.Leader.LastIndex)
+            RaftPeer peer = look.PeerOf(self);
+            _healthInterval = peer.IsLeader || _healthInterval == default ? self.HealthInterval : _healthInterval;
+            if (self.Applied < look.LastIndex)
             {
                 throw new UsageException($"{server.Name} has not caught up with the leader");
             }
         }
 
-        return look.Peers.FirstOrDefault(static peer => !peer.IsHealthy) is { } unhealthy
+        return look.Unhealthy is { } unhealthy
             ? throw new UsageException($"{NameOf(unhealthy)} is not healthy; raftsim operator autopilot explain says why")
             : look;
     }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
@@ -8,7 +8,7 @@ namespace RaftSim.Cli.Commands.Restart;
 /// </summary>
 /// <param name="client">The client for the address.</param>
 /// <param name="plain">The same without TLS, if the server may have none yet.</param>
-internal sealed class ServerApi(OperatorClient client, OperatorClient? plain)
+internal sealed class ServerApi(ApiLink client, ApiLink? plain)
 {
     private const string StartMetric = "process_start_time_seconds ";
 
@@ -17,19 +17,22 @@ internal sealed class ServerApi(OperatorClient client, OperatorClient? plain)
     private static readonly TimeSpan _changeLimit = TimeSpan.FromSeconds(12);
 
     /// <summary>The address.</summary>
-    public string Address => client.Address;
+    public string Address => client.Address.Url;
 
     /// <summary>Asks the server about itself.</summary>
     public Task<ServerSelf> SelfAsync(CancellationToken cancellation) => ReadAsync("/v1/agent/self", ServerSelf.Of, cancellation);
 
     /// <summary>Returns the Raft configuration and the health, as the leader knows them.</summary>
-    public async Task<ClusterLook> LookAsync(CancellationToken cancellation) => ClusterLook.Of(
-        await ReadAsync("/v1/operator/raft/configuration", ClusterLook.PeersOf, cancellation),
-        await ReadAsync("/v1/operator/autopilot/health", ClusterLook.HealthOf, cancellation));
+    public async Task<ClusterLook> LookAsync(CancellationToken cancellation)
+    {
+        RaftConfiguration raft = await ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, cancellation);
+        ClusterHealth health = await ReadAsync(ClusterHealth.Path, ClusterHealth.Read, cancellation);
+        return new([.. raft.Servers.OrderBy(static peer => peer.Name, StringComparer.Ordinal)], health);
+    }
 
     /// <summary>Returns the Raft addresses of the server's cluster. This needs no token.</summary>
-    public Task<string[]> PeersAsync(CancellationToken cancellation) => ReadAsync<string[]>(
-        "/v1/status/peers?stale", static peers => [.. peers.EnumerateArray().Select(static peer => $"{peer}")], cancellation);
+    public Task<string[]> PeersAsync(CancellationToken cancellation) =>
+        ReadAsync("/v1/status/peers?stale", static peers => peers.Texts, cancellation);
 
     /// <summary>Whether the server's port refuses connections.</summary>
     public async Task<bool> IsDownAsync(CancellationToken cancellation) =>
@@ -58,20 +61,12 @@ internal sealed class ServerApi(OperatorClient client, OperatorClient? plain)
         return reply.Status is 200 ? null : Failure(reply).Message;
     }
 
-    private async Task<T> ReadAsync<T>(string path, Func<JsonElement, T> read, CancellationToken cancellation)
+    private async Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, CancellationToken cancellation)
+        where T : class
     {
         ApiReply reply = await SendAsync(HttpMethod.Get, path, cancellation);
-        try
-        {
-            // An unhealthy cluster answers 429.
-            using JsonDocument body = reply.Status is 200 or 429 ? JsonDocument.Parse(reply.Body) : throw Failure(reply);
-            return read(body.RootElement);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException
-            or OverflowException)
-        {
-            throw new UsageException($"{Address}{path} did not respond like a RaftSim server", e);
-        }
+        return reply.TryRead(read)
+            ?? throw (reply.IsAnswer ? new($"{Address}{path} did not respond like a RaftSim server") : Failure(reply));
     }
 
     private async Task<ApiReply> SendAsync(HttpMethod method, string path, CancellationToken cancellation)

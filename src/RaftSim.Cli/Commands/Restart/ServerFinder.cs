@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Client;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Restart;
@@ -16,6 +17,7 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
     public async Task<IReadOnlyList<RestartServer>> FindAsync(string[] arguments, CancellationToken cancellation)
     {
         OperatorClient general = Keep(ApiOptions.Connect(parsed, terminal));
+        await general.ChooseServerAsync(cancellation);
         bool usesTls = IsSecure(general.Address) || ApiOptions.MentionsTls(parsed, terminal);
         (string Word, ServerApi? Api)[] named =
         [
@@ -48,7 +50,7 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
 
         return servers;
 
-        ServerLabel LabelOf(ClusterPeer peer) => new(peer.Id, peer.Node, peer.Address, self.Region);
+        ServerLabel LabelOf(RaftPeer peer) => new(peer.Id, peer.Name, peer.Address, self.Region);
 
         // Servers do not publish their HTTP addresses. Usually the port is as far from the Raft port as on the server that was
         // asked. Another program may listen there, so it gets no token before it has shown that it knows this cluster.
@@ -95,8 +97,9 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
             throw new UsageException($"{Option}: needs --ca-cert, and an address with https in place of {client.Address}");
         }
 
-        bool mayBePlain = IsSecure(client.Address) && (isMixed || (isBare && !client.HasSecrets));
-        return new(client, mayBePlain ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null);
+        bool mayBePlain = IsSecure(client.Address) && (isMixed || (isBare && !client.Servers.Current.HasSecrets));
+        OperatorClient? plain = mayBePlain ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
+        return new(client.Servers.Current, plain?.Servers.Current);
     }
 
     private OperatorClient Open(string source, string address, bool isAnonymous)
@@ -104,7 +107,7 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
         OperatorClient client = Keep(ApiOptions.Connect(parsed, terminal, source, address));
         if (isAnonymous)
         {
-            client.Anonymize();
+            client.Servers.Current.Anonymize();
         }
 
         return client;

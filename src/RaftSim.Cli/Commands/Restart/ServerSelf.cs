@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text.Json;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
@@ -12,26 +12,21 @@ namespace RaftSim.Cli.Commands.Restart;
 /// <param name="StartTime">When it started; <see langword="null"/> if its release does not say so.</param>
 /// <param name="HealthInterval">The time between two health checks if it leads.</param>
 internal sealed record ServerSelf(
-    string Name, string Region, string Id, string Version, ulong Applied, string? StartTime, Duration HealthInterval)
+    string Name, string Region, string Id, string Version, ulong Applied, string? StartTime, TimeSpan HealthInterval)
 {
     /// <summary>Reads the body of <c>/v1/agent/self</c>.</summary>
-    public static ServerSelf Of(JsonElement self)
+    public static ServerSelf Of(JsonFields self)
     {
-        JsonElement config = self.GetProperty("config");
-        JsonElement tags = self.GetProperty("member").GetProperty("Tags");
-        JsonElement applied = self.GetProperty("stats").GetProperty("raft").GetProperty("applied_index");
+        (JsonFields config, ClusterMember member) = (self["config"], new(self["member"]));
         return new(
-            $"{config.GetProperty("NodeName")}",
-            $"{config.GetProperty(nameof(Region))}",
-            $"{tags.GetProperty("id")}",
-            $"{tags.GetProperty("build")}",
-            ulong.Parse($"{applied}", CultureInfo.InvariantCulture),
-            Own("StartTime"),
-            Duration.TryParse(Own("AutopilotStateInterval") ?? "", out Duration time, out _) ? time : Duration.Seconds(2));
-
-        string? Own(string name) =>
-            config.TryGetProperty("RaftSim", out JsonElement own) && own.TryGetProperty(name, out JsonElement value)
-                ? $"{value}"
-                : null;
+            config["NodeName"].Text,
+            config[nameof(Region)].Text,
+            member.Tag("id"),
+            member.Tag("build"),
+            ulong.TryParse(self["stats"]["raft"]["applied_index"].Text, CultureInfo.InvariantCulture, out ulong applied)
+                ? applied
+                : throw new FormatException("it has no applied_index"),
+            config["RaftSim"][nameof(StartTime)] is { Exists: true } start ? start.Text : null,
+            config["RaftSim"]["AutopilotStateInterval"].Span ?? TimeSpan.FromSeconds(2));
     }
 }

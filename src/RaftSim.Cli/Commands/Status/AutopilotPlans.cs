@@ -1,8 +1,6 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using RaftSim.Client;
 using static System.FormattableString;
-using static RaftSim.Cli.Commands.Status.StatusAnswers;
 
 namespace RaftSim.Cli.Commands.Status;
 
@@ -26,7 +24,7 @@ internal static partial class AutopilotPlans
                 .Where(static one => one.Plan is not ("" or "nothing to do"))
                 .GroupBy(static one => Elapsed().Replace(one.Plan, ""), StringComparer.Ordinal)
                 .Select(static group => Fill(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))))
-                .Prepend(TextOf(status.Answers.Explanation, "Problem")).Where(static plan => plan.Length > 0),
+                .Prepend(status.Answers.Explanation?["Problem"].Text ?? "").Where(static plan => plan.Length > 0),
         ];
         return plans.Length > 0 ? plans : ["nothing to do"];
     }
@@ -41,7 +39,7 @@ internal static partial class AutopilotPlans
                 .OrderBy(static version => version.Key, StringComparer.Ordinal)
                 .Select(static version => Invariant($"{version.Value} on {version.Key}")),
         ];
-        string? step = TextOf(status.Answers.Health, "Upgrade", "Status") switch
+        string? step = status.Answers.Health?.Json["Upgrade"]["Status"].Text switch
         {
             "await-new-voters" => "waits until there are enough new servers to replace the voters",
             "promoting" => "promotes the new servers",
@@ -53,7 +51,7 @@ internal static partial class AutopilotPlans
         };
         if (step is not null)
         {
-            return $"to {TextOf(status.Answers.Health, "Upgrade", "TargetVersion")}: autopilot {step}"
+            return $"to {status.Answers.Health!.Json["Upgrade"]["TargetVersion"].Text}: autopilot {step}"
                 + (versions.Length > 1 ? $" ({string.Join(", ", versions)})" : "");
         }
 
@@ -71,27 +69,25 @@ internal static partial class AutopilotPlans
             return Expected(server, status);
         }
 
-        JsonObject? explained = Array.Find(
-            ListIn(explanation, "Servers"), one => TextOf(one, "ID").Equals(server.Label.Id, StringComparison.Ordinal));
-        string name = TextOf(explained, "Name") is { Length: > 0 } known ? known : server.Label.Id;
-        return TextOf(explained, "Outlook").Replace($" {name}", $" {Place}", StringComparison.Ordinal);
+        JsonFields explained = explanation["Servers"].Items
+            .FirstOrDefault(one => one["ID"].Text.Equals(server.Label.Id, StringComparison.Ordinal), JsonFields.None);
+        string name = explained["Name"].Text is { Length: > 0 } known ? known : server.Label.Id;
+        return explained["Outlook"].Text.Replace($" {name}", $" {Place}", StringComparison.Ordinal);
     }
 
     // Nomad does not explain itself, but its plain rules follow from the settings.
     private static string Expected(StatusServer server, ClusterStatus status)
     {
-        JsonObject? settings = status.Answers.Settings;
-        _ = int.TryParse(TextOf(settings, "MinQuorum"), CultureInfo.InvariantCulture, out int least);
+        AutopilotConfiguration? settings = status.Answers.Settings;
         return server switch
         {
             _ when settings is null => "",
-            { IsDown: true } when TextOf(settings, "CleanupDeadServers") is "false" =>
-                $"kept {Place}: dead server cleanup is off",
-            { IsDown: true, IsVoter: true } when status.Voters <= least =>
-                Invariant($"kept {Place}: fewer voters than MinQuorum {least} would remain"),
+            { IsDown: true } when !settings.CleanupDeadServers => $"kept {Place}: dead server cleanup is off",
+            { IsDown: true, IsVoter: true } when (ulong?)status.Voters <= settings.MinQuorum =>
+                Invariant($"kept {Place}: fewer voters than MinQuorum {settings.MinQuorum} would remain"),
             { IsDown: true } => $"will remove {Place}, if enough voters remain",
-            { Role: "non-voter" } when status.Answers.Health?["RedundancyZones"] is null =>
-                $"may be promoted after {TextOf(settings, "ServerStabilizationTime")} of health",
+            { Role: "non-voter" } when status.Answers.Health?.Json["RedundancyZones"].Exists != true =>
+                $"may be promoted after {Duration.FromTimeSpan(settings.ServerStabilizationTime)} of health",
             _ => "",
         };
     }

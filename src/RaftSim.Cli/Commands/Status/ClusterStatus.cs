@@ -1,6 +1,5 @@
 using RaftSim.Autopilot;
 using static System.FormattableString;
-using static RaftSim.Cli.Commands.Status.StatusAnswers;
 
 namespace RaftSim.Cli.Commands.Status;
 
@@ -13,7 +12,7 @@ internal sealed class ClusterStatus
         Answers = answers;
         Servers = new StatusServers(answers).List();
         Peers = [.. Servers.Where(static server => server.IsPeer)];
-        IsChecked = ListIn(answers.Health, "Servers").Length > 0;
+        IsChecked = answers.Health?.Servers.Count > 0;
         Verdict = (answers.Leader, Peers.Any(static server => server.IsFailing)) switch
         {
             ("", _) => Verdict.NoLeader,
@@ -44,7 +43,7 @@ internal sealed class ClusterStatus
     public string? Leader => Answers.Leader.Length > 0 ? NameAt(Answers.Leader) : null;
 
     /// <summary>The name of the asked server, or words for it.</summary>
-    public string Asked => TextOf(Answers.Members, "ServerName") is { Length: > 0 } name ? name : "the asked server";
+    public string Asked => Answers.Members?.ServerName is { Length: > 0 } name ? name : "the asked server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Client;
 using static RaftSim.Cli.Commands.ApiOptions;
 using static RaftSim.Cli.Commands.Vars.VarOptions;
 
@@ -20,22 +21,22 @@ internal static class VarCommand
                 + "  raftsim var put app/db host=db1 port=5432\n"
                 + "  raftsim var get app/db")
         {
-            Bind(Put(), static (run, cancellation) => new VarWrites(run).PutAsync(cancellation)),
-            Bind(Get(), static (run, cancellation) => new VarReads(run).GetAsync(cancellation)),
-            Bind(List(), static (run, cancellation) => new VarReads(run).ListAsync(cancellation)),
-            Bind(Watch(), static (run, _) => new VarReads(run).WatchAsync()),
-            Bind(Purge(), static (run, cancellation) => new VarWrites(run).PurgeAsync(cancellation)),
-            Bind(Lock(), static (run, _) => new VarLock(run).RunAsync()),
+            Bind(Put(), "Error creating variable: ", static (run, cancellation) => new VarWrites(run).PutAsync(cancellation)),
+            Bind(Get(), "Error retrieving variable: ", static (run, cancellation) => new VarReads(run).GetAsync(cancellation)),
+            Bind(List(), "Error retrieving vars: ", static (run, cancellation) => new VarReads(run).ListAsync(cancellation)),
+            Bind(Watch(), "Error retrieving variable: ", static (run, _) => new VarReads(run).WatchAsync()),
+            Bind(Purge(), "Error purging variable: ", static (run, cancellation) => new VarWrites(run).PurgeAsync(cancellation)),
+            Bind(Lock(), VarLock.Failure, static (run, _) => VarLock.RunAsync(run)),
         };
 
-        Command Bind(Command command, Func<VarRun, CancellationToken, Task<int>> action)
+        Command Bind(Command command, string failure, Func<VarRun, CancellationToken, Task<int>> action)
         {
             AddTo(command).SetAction(async (parsed, cancellation) =>
             {
                 VarOptions options = new(parsed, terminal);
                 options.Check();
-                using VarClient client = new(parsed, terminal);
-                return await action(new(options, client, terminal), cancellation);
+                using ClusterClient client = new(Read(parsed, terminal));
+                return await OperatorClient.ExplainAsync(failure, () => action(new(options, client, terminal), cancellation));
             });
             return command;
         }
@@ -157,4 +158,4 @@ internal static class VarCommand
 /// <param name="Options">Its options and arguments.</param>
 /// <param name="Client">Its connection to the cluster.</param>
 /// <param name="Terminal">Its process.</param>
-internal sealed record VarRun(VarOptions Options, VarClient Client, Terminal Terminal);
+internal sealed record VarRun(VarOptions Options, ClusterClient Client, Terminal Terminal);

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using RaftSim.Client;
 using RaftSim.Http.Access.Policies;
 
 namespace RaftSim.Cli.Commands.Vars;
@@ -14,6 +15,8 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
 {
     // Room for the largest variable with every character escaped.
     private const int BytesMax = 1 << 20;
+
+    private static readonly JsonSerializerOptions _json = new() { PropertyNameCaseInsensitive = true };
 
     private bool _hasReadInput;
 
@@ -47,9 +50,9 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     /// <summary>Returns the variable with the items of the arguments. An empty value removes an item.</summary>
     public VarData WithItems(VarData variable, IEnumerable<string> arguments)
     {
-        Dictionary<string, string?> items = new(variable.Items?.ToArray() ?? [], StringComparer.Ordinal);
+        Dictionary<string, string> items = new(variable.Items?.ToArray() ?? [], StringComparer.Ordinal);
         HashSet<string> given = new(StringComparer.Ordinal);
-        foreach ((string key, string? value) in arguments.SelectMany(ItemsOf))
+        foreach ((string key, string value) in arguments.SelectMany(ItemsOf))
         {
             items[key] = given.Add(key) ? value : throw new UsageException($"item \"{key}\": must be given only once");
             if (string.IsNullOrEmpty(value))
@@ -71,7 +74,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     {
         try
         {
-            return VarData.Read<T>(text);
+            return JsonSerializer.Deserialize<T>(text, _json) ?? throw new JsonException("it is null");
         }
         catch (JsonException e)
         {
@@ -90,12 +93,12 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
         "modify_index" => variable with { ModifyIndex = NumberOf(item) },
         "create_index" => variable with { CreateIndex = NumberOf(item) },
         "create_time" or "modify_time" => variable,
-        "items" => variable with { Items = Merge(variable.Items as Dictionary<string, string?>, item) },
+        "items" => variable with { Items = Merge(variable.Items as Dictionary<string, string>, item) },
         _ => throw new FormatException(
             $"\"{item.Name}\": must be namespace, path, items, create_index, modify_index, create_time or modify_time"),
     };
 
-    private static Dictionary<string, string?> Merge(Dictionary<string, string?>? items, HclItem block)
+    private static Dictionary<string, string> Merge(Dictionary<string, string>? items, HclItem block)
     {
         items ??= new(StringComparer.Ordinal);
         foreach (HclItem item in block.Inside ?? throw new FormatException("items: must be a block"))
@@ -124,13 +127,13 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
         ? Encoding.UTF8.GetString(bytes)
         : throw new UsageException($"{NameOf(reference)}: must be text in UTF-8; encode other data, for example with base64");
 
-    private IEnumerable<KeyValuePair<string, string?>> ItemsOf(string argument) => argument.Split('=', 2) switch
+    private IEnumerable<KeyValuePair<string, string>> ItemsOf(string argument) => argument.Split('=', 2) switch
     {
         [string key, string value] when IsReference(value) => [new(key, Decode(ReadBytes(value), value))],
         [string key, ['\\', '@', ..] value] => [new(key, value[1..])],
         [string key, string value] => [new(key, value)],
         [""] => [],
-        _ when IsReference(argument) => ReadDocument(argument, FromJson<Dictionary<string, string?>>),
+        _ when IsReference(argument) => ReadDocument(argument, FromJson<Dictionary<string, string>>),
         _ => throw new UsageException($"\"{argument}\": must be KEY=VALUE, KEY=@FILE or KEY=-"),
     };
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;
 
@@ -76,7 +77,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     {
         null or "" => null,
         string text when Duration.TryParse(text, out Duration span, out _) && span >= Duration.Zero =>
-            span == Duration.Zero ? null : span,
+            span.ToTimeSpan() == TimeSpan.Zero ? null : span,
         string text => throw new UsageException($"-{name} \"{text}\": must be a positive duration such as 15s or 2m"),
     };
 

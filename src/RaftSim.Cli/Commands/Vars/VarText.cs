@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Vars;
@@ -12,10 +11,6 @@ namespace RaftSim.Cli.Commands.Vars;
 internal static partial class VarText
 {
     private static readonly Comparer<byte[]> _byBytes = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
-
-    // What Go escapes in JSON.
-    [GeneratedRegex(@"[\0-\x1f""\\<>&\u2028\u2029]", RegexOptions.None, matchTimeoutMilliseconds: -1)]
-    private static partial Regex SpecialInJson { get; }
 
     // Characters that cannot be seen, and a ${ after which HCL would not read escapes, or not find the end of the string.
     [GeneratedRegex(@"[\p{Z}\p{Cf}-[ ]]|\$(?=\{(?![\w .-]*\}))", RegexOptions.None, matchTimeoutMilliseconds: -1)]
@@ -41,33 +36,25 @@ internal static partial class VarText
         }
     }
 
-    /// <summary>Returns a variable as JSON, which is one line if the indentation is empty.</summary>
-    public static string Json(VarData variable, string indent)
-    {
-        JsonObject json = JsonNode.Parse(variable.ToJson())!.AsObject();
-        json["Items"] = variable.Items is null
-            ? null
-            : new JsonObject(Sorted(variable).Select(static item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value)));
-        if (variable.Lock is null)
-        {
-            json.Remove("Lock");
-        }
+    /// <summary>Returns a variable as a list shows it: Nomad's command orders the members by their names there.</summary>
+    public static object Listed(VarData variable) => Ordered(MembersOf(variable));
 
-        return Json(json, indent);
-    }
-
-    /// <summary>Returns objects and lists in Go's layout.</summary>
-    public static string Json(JsonNode? node, string indent, string margin = "")
+    /// <summary>
+    /// Returns a variable, <see cref="Members"/> or an array in Go's layout. That is one line if the indentation is empty.
+    /// </summary>
+    public static string Json(object? value, string indent, string margin = "")
     {
         string inner = margin + indent;
         (string line, string space) = indent.Length == 0 ? ("", "") : ("\n", " ");
-        return node switch
+        return value switch
         {
-            JsonObject { Count: > 0 } members =>
-                Join("{}", members.Select(member => $"{Quote(member.Key)}:{space}{Json(member.Value, indent, inner)}")),
-            JsonArray { Count: > 0 } elements => Join("[]", elements.Select(element => Json(element, indent, inner))),
-            JsonValue text when text.GetValueKind() == JsonValueKind.String => Quote(text.GetValue<string>()),
-            _ => node?.ToJsonString() ?? "null",
+            VarData variable => Json(MembersOf(variable), indent, margin),
+            Members { Count: 0 } => "{}",
+            Members all => Join("{}", all.Keys.Select(name => $"{Quote(name)}:{space}{Json(all[name], indent, inner)}")),
+            object[] all => all is [] ? "[]" : Join("[]", all.Select(element => Json(element, indent, inner))),
+            string text => Quote(text),
+            bool flag => flag ? "true" : "false",
+            _ => (value as IFormattable)?.ToString(null, CultureInfo.InvariantCulture) ?? "null",
         };
 
         string Join(string ends, IEnumerable<string> parts) =>
@@ -120,16 +107,64 @@ internal static partial class VarText
         static string Shown(string text) => text.Trim() is { Length: > 0 } shown ? shown : "<none>";
     }
 
-    private static IEnumerable<(string Key, string Value)> Sorted(VarData variable) => (variable.Items?.ToArray() ?? [])
-        .OrderBy(static item => Encoding.UTF8.GetBytes(item.Key), _byBytes).Select(static item => (item.Key, item.Value ?? ""));
+    private static string[] KeysOf(VarData variable) =>
+        [.. (variable.Items?.Keys ?? []).OrderBy(static key => Encoding.UTF8.GetBytes(key), _byBytes)];
 
-    private static string Quote(string text) => '"' + SpecialInJson.Replace(
-        text,
-        static special => "\"\\\b\f\n\r\t".IndexOf(special.Value[0], StringComparison.Ordinal) is >= 0 and int at
-            ? "\\" + "\"\\bfnrt"[at]
-            : Escape(special)) + '"';
+    private static IEnumerable<(string Key, string Value)> Sorted(VarData variable) =>
+        KeysOf(variable).Select(key => (key, variable.Items![key] ?? ""));
 
-    private static string HclString(string text) => SpecialInHcl.Replace(GoText.Quote(text), Escape);
+    private static Members MembersOf(VarData variable)
+    {
+        Members items = [];
+        Array.ForEach(KeysOf(variable), key => items[key] = variable.Items![key] ?? "");
+        Members all = new()
+        {
+            ["Namespace"] = variable.Namespace, ["Path"] = variable.Path,
+            ["CreateIndex"] = variable.CreateIndex, ["ModifyIndex"] = variable.ModifyIndex,
+            ["CreateTime"] = variable.CreateTime, ["ModifyTime"] = variable.ModifyTime,
+            ["Items"] = variable.Items is null ? null : items,
+        };
+        if (variable.Lock is { } held)
+        {
+            all["Lock"] = new Members { ["ID"] = held.ID, ["TTL"] = held.TTL, ["LockDelay"] = held.LockDelay };
+        }
 
-    private static string Escape(Match special) => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)special.Value[0]:x4}");
+        return all;
+    }
+
+    private static Members Ordered(Members all)
+    {
+        Members ordered = [];
+        foreach (string name in all.Keys.Where(name => all[name] is not null).Order(StringComparer.Ordinal))
+        {
+            ordered[name] = all[name] is Members inner ? Ordered(inner) : all[name];
+        }
+
+        return ordered;
+    }
+
+    // Escapes what Go escapes.
+    private static string Quote(string text)
+    {
+        StringBuilder quoted = new("\"");
+        foreach (char letter in text)
+        {
+            _ = "\"\\\b\f\n\r\t".IndexOf(letter, StringComparison.Ordinal) switch
+            {
+                >= 0 and int at => quoted.Append('\\').Append("\"\\bfnrt"[at]),
+                _ when letter is < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => quoted.Append(Escape(letter)),
+                _ => quoted.Append(letter),
+            };
+        }
+
+        return quoted.Append('"').ToString();
+    }
+
+    private static string HclString(string text) =>
+        SpecialInHcl.Replace(GoText.Quote(text), static found => Escape(found.Value[0]));
+
+    private static string Escape(char letter) => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)letter:x4}");
+
+    /// <summary>The members of a JSON object.</summary>
+    public sealed class Members() : OrderedDictionary<string, object?>(StringComparer.Ordinal);
 }

@@ -1,9 +1,7 @@
 using System.Globalization;
-using System.Net;
 using RaftSim.Autopilot;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
-using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
 using static RaftSim.Cli.Commands.WhatIf.ClusterFindings;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -27,7 +25,7 @@ internal static class ClusterAssumptions
             report.Leader is null,
             "Without a leader, the servers and settings are those that the asked server last knew.");
         yield return If(
-            report.Leader is not null && report.Answers.Health.Count == 0,
+            report.Leader is not null && report.Answers.Health?.Servers is null or [],
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
         yield return About(
             report.Servers.Where(static server => server.IsSilent),
@@ -79,11 +77,11 @@ internal static class ClusterAssumptions
             "was started as a read replica, but is simulated as a server that can vote.",
             "were started as read replicas, but are simulated as servers that can vote.");
         yield return About(
-            report.Outsiders.Where(static member => TextOf(member, "Status") is "alive").Select(ReportedServer.NameOf),
+            report.Outsiders.Where(static member => member.Status is "alive").Select(ReportedServer.NameOf),
             "is alive but not in the Raft configuration, and is left out.",
             "are alive but not in the Raft configuration, and are left out.");
         yield return About(
-            report.Answers.Members.Select(static member => TextOf(member, "Tags", "region"))
+            report.Answers.Members.Select(static member => member.Tag("region"))
                 .Except(["", report.Region], StringComparer.Ordinal),
             $"is another region with its own Raft cluster; only {report.Region} is simulated.",
             $"are other regions with their own Raft clusters; only {report.Region} is simulated.");
@@ -137,8 +135,8 @@ internal static class ClusterAssumptions
         ClusterAnswers answers = report.Answers;
         string cause = answers switch
         {
-            { SelfStatus: HttpStatusCode.Forbidden } => "The token may not read /v1/agent/self",
-            { Self: null } => string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self answers {(int)answers.SelfStatus}"),
+            { SelfStatus: 403 } => "The token may not read /v1/agent/self",
+            { Self.Exists: false } => string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self answers {answers.SelfStatus}"),
             _ when report.Asked is null => "The asked agent is not one of these servers",
             _ => $"{report.Asked.Name} does not report its timing",
         };

@@ -2,7 +2,6 @@ using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
-using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -59,7 +58,7 @@ internal static class ClusterFindings
         yield return About(
             report.Servers.Where(static server => server.IsUnhealthy && !server.IsGone), "is unhealthy.", "are unhealthy.");
         yield return About(
-            report.Outsiders.Where(static member => TextOf(member, "Status") is not "alive").Select(ReportedServer.NameOf),
+            report.Outsiders.Where(static member => member.Status is not "alive").Select(ReportedServer.NameOf),
             "is no longer a member.",
             "are no longer members.");
     }

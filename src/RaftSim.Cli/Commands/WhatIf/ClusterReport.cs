@@ -1,9 +1,8 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
 using RaftSim.Autopilot;
+using RaftSim.Client;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -19,7 +18,7 @@ internal sealed class ClusterReport
         Answers = answers;
         Servers = WithUsableNames(answers.Servers.Select(server => new ReportedServer(server, answers)));
         Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
-        string ownId = TextOf(answers.Self, "member", "Tags", "id");
+        string ownId = answers.Self["member"]["Tags"]["id"].Text;
         Asked = Servers.FirstOrDefault(server => server.Id.Equals(ownId, StringComparison.Ordinal));
         UsualVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
             .CountBy(static version => version, StringComparer.Ordinal).DefaultIfEmpty(new("", 0))
@@ -27,7 +26,7 @@ internal sealed class ClusterReport
 
         // Only the leader runs autopilot, so its edition decides.
         bool isEnterprise = Leader?.IsEnterprise ?? Servers.All(static server => server.IsEnterprise || server.Version is "");
-        bool isNomad = OwnConfig?["RaftSim"] is null && (OwnConfig?["Server"] is not null || Servers.Any(IsOfNomad));
+        bool isNomad = !OwnConfig["RaftSim"].Exists && (OwnConfig["Server"].Exists || Servers.Any(IsOfNomad));
         Product edition = isEnterprise ? Product.NomadEnterprise : Product.Nomad;
         Product = isNomad ? edition : Product.RaftSim;
         Timing = string.Join(' ', ReadTiming());
@@ -59,25 +58,25 @@ internal sealed class ClusterReport
     public AutopilotConfig Autopilot { get; }
 
     /// <summary>The engine of a RaftSim server; empty if it is not known.</summary>
-    public string Engine => TextOf(OwnConfig, "RaftSim", "Engine");
+    public string Engine => OwnConfig["RaftSim"]["Engine"].Text;
 
     /// <summary>Whether the engine is DotNext.</summary>
     public bool IsDotNext => Engine is "dotnext";
 
     /// <summary>Whether the asked server's autopilot only checks health.</summary>
-    public bool IsAutopilotIdle => TextOf(OwnConfig, "RaftSim", "AutopilotReconciliation") is "false";
+    public bool IsAutopilotIdle => OwnConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
 
     /// <summary>The region of the servers; empty if it is not known.</summary>
     public string Region =>
         Servers.Select(static server => server.Tag("region")).FirstOrDefault(static region => region.Length > 0, "");
 
     /// <summary>The members of this region that are not in the Raft configuration.</summary>
-    public IEnumerable<JsonNode> Outsiders => Answers.Members.Where(member =>
-        TextOf(member, "Tags", "region").Equals(Region, StringComparison.Ordinal)
+    public IEnumerable<ClusterMember> Outsiders => Answers.Members.Where(member =>
+        member.Tag("region").Equals(Region, StringComparison.Ordinal)
             && !Servers.Any(server => server.Member == member));
 
     // A Nomad client, or a server of another region, has settings that say nothing about these servers.
-    private JsonNode? OwnConfig => Asked is null ? null : Answers.Self?["config"];
+    private JsonFields OwnConfig => Asked is null ? JsonFields.None : Answers.Self["config"];
 
     /// <summary>Whether a server will never vote. Nomad's community edition ignores the mark.</summary>
     public bool IsReplica(ReportedServer server) =>
@@ -85,27 +84,28 @@ internal sealed class ClusterReport
 
     // Nomad's members gossip on a port of their own, and RaftSim's have only Raft's.
     private static bool IsOfNomad(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
-        || !TextOf(server.Member, "Port").Equals(server.Tag("port"), StringComparison.Ordinal);
+        || server.Member?.Port.Equals(server.Tag("port"), StringComparison.Ordinal) == false;
 
     private IEnumerable<string> ReadTiming()
     {
-        if (OwnConfig?["RaftSim"] is { } own)
+        if (OwnConfig["RaftSim"] is { Exists: true } own)
         {
-            return _timesOfRaftSim.Select(name => $"{name}={TextOf(own, name)}");
+            return _timesOfRaftSim.Select(name => $"{name}={own[name].Text}");
         }
 
         // Nomad reports null for a multiplier that is not set.
-        return OwnConfig?["Server"] is { } server
-            ? [$"raft_multiplier={server["RaftMultiplier"] ?? 1}", $"leave_on_terminate={OwnConfig["LeaveOnTerm"] ?? false}"]
+        ulong multiplier = Math.Max(1, OwnConfig["Server"]["RaftMultiplier"].Number);
+        return OwnConfig["Server"].Exists
+            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={(OwnConfig["LeaveOnTerm"].Flag ? "true" : "false")}"]
             : [];
     }
 
-    private static AutopilotConfig ReadAutopilot(JsonNode settings)
+    private static AutopilotConfig ReadAutopilot(JsonFields settings)
     {
         AutopilotConfig config = AutopilotConfig.Default;
         foreach (string name in AutopilotConfigCommands.Options.Select(static option => option.Name))
         {
-            if (settings[name] is { } value && ScenarioSettings.TryRead($"{name}={value}", ref config) is { } problem)
+            if (settings[name].Exists && ScenarioSettings.TryRead($"{name}={settings[name].Text}", ref config) is { } problem)
             {
                 throw new FormatException(problem.Rule);
             }

@@ -1,8 +1,6 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
 using RaftSim.Autopilot;
+using RaftSim.Client;
 using RaftSim.Server;
-using static RaftSim.Cli.Commands.WhatIf.ClusterAnswers;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -10,36 +8,33 @@ namespace RaftSim.Cli.Commands.WhatIf;
 internal sealed record ReportedServer
 {
     // No delay of a network is as long as this, so a server with an older contact is not merely slow.
-    private static readonly Duration _silence = Duration.Seconds(5);
+    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
 
     /// <summary>Joins what the answers say about a server of the Raft configuration.</summary>
-    public ReportedServer(JsonNode server, ClusterAnswers answers)
+    public ReportedServer(RaftPeer server, ClusterAnswers answers)
     {
-        Id = TextOf(server, "ID");
-        string node = TextOf(server, "Node") + TextOf(server, "Name");
+        Id = server.Id;
 
         // A member of the same name and another id has replaced the server.
-        Member = answers.Members.FirstOrDefault(member => TextOf(member, "Tags", "id") is { Length: > 0 } id
+        Member = answers.Members.FirstOrDefault(member => member.Tag("id") is { Length: > 0 } id
             ? id.Equals(Id, StringComparison.Ordinal)
-            : TextOf(member, "Name").Equals(node, StringComparison.Ordinal));
-        Label = new(Id, Member is null ? node : TextOf(Member, "Name"), TextOf(server, "Address"), Tag("region"));
-        RealName = new[] { Label.Name, new ServerLabel(Id, node, "").Name, Id }.FirstOrDefault(static name => name.Length > 0)
+            : member.Name.Equals(server.Name, StringComparison.Ordinal));
+        Label = new(Id, Member?.Name ?? server.Name, server.Address, Tag("region"));
+        RealName = Array.Find([Label.Name, new ServerLabel(Id, server.Name, "").Name, Id], static name => name.Length > 0)
             ?? throw new FormatException("a server has neither a name nor an id");
         Name = RealName;
         Zone = Tag(ServerTraits.ZoneTag);
-        IsVoter = TextOf(server, "Voter") is "true";
-        IsLeader = TextOf(server, "Leader") is "true" && !answers.IsStale;
+        IsVoter = server.IsVoter;
+        IsLeader = server.IsLeader && !answers.IsStale;
 
-        JsonNode? health = answers.Health.FirstOrDefault(one => TextOf(one, "ID").Equals(Id, StringComparison.Ordinal));
-        IsUnhealthy = TextOf(health, "Healthy") is "false";
-        Status = TextOf(Member, "Status");
-        IsGone = !IsLeader && (Status is not "alive" || TextOf(health, "SerfStatus") is "failed" or "left");
-        bool isUnheard = Duration.TryParse(TextOf(health, "LastContact"), out Duration contact, out _) && contact > _silence;
-        IsSilent = !IsLeader && !IsGone && IsUnhealthy && (isUnheard || (IsVoter && TextOf(health, "LastTerm") is "0"));
-        if (!IsUnhealthy && !IsGone && answers.Date is { } now && DateTimeOffset.TryParse(
-            TextOf(health, "StableSince"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var since))
+        PeerHealth? health = answers.Health?.Of(Id);
+        IsUnhealthy = health is { IsHealthy: false };
+        Status = Member?.Status ?? "";
+        IsGone = !IsLeader && (Status is not "alive" || health?.Status is "failed" or "left");
+        IsSilent = !IsLeader && !IsGone && IsUnhealthy && (health!.LastContact > _silence || (IsVoter && health.LastTerm == 0));
+        if (!IsGone && health is { IsHealthy: true, StableSince.Ticks: > 0 } && answers.Date is { } now)
         {
-            HealthyFor = Duration.Seconds(Math.Clamp((long)(now - since).TotalSeconds, 0, int.MaxValue));
+            HealthyFor = Duration.Seconds(Math.Clamp((long)(now - health.StableSince).TotalSeconds, 0, int.MaxValue));
         }
     }
 
@@ -50,7 +45,7 @@ internal sealed record ReportedServer
     public ServerLabel Label { get; }
 
     /// <summary>Its entry in the membership; null if it has none.</summary>
-    public JsonNode? Member { get; }
+    public ClusterMember? Member { get; }
 
     /// <summary>Its name in the cluster, without the region.</summary>
     public string RealName { get; }
@@ -98,8 +93,8 @@ internal sealed record ReportedServer
     public Duration? HealthyFor { get; }
 
     /// <summary>Returns the name of a member without its region.</summary>
-    public static string NameOf(JsonNode? member) => member is null ? "" : KnownServers.LabelOf(member).Name;
+    public static string NameOf(ClusterMember member) => KnownServers.LabelOf(member).Name;
 
     /// <summary>Returns one of its tags; empty if it has no such tag.</summary>
-    public string Tag(string name) => TextOf(Member, "Tags", name);
+    public string Tag(string name) => Member?.Tag(name) ?? "";
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 

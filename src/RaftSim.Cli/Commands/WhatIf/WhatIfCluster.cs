@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
@@ -28,7 +27,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
 
             return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)]) { Servers = report.Servers };
         }
-        catch (Exception e) when (e is InvalidOperationException or JsonException or FormatException)
+        catch (FormatException e)
         {
             throw new UsageException($"{client.Address} did not respond like Nomad's API: {e.Message}", e);
         }

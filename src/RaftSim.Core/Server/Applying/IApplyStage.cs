@@ -52,6 +52,13 @@ public readonly record struct AppliedEntry(
     /// <param name="data">The event, in the state machine's own format. It is copied.</param>
     /// <exception cref="InvalidOperationException">The call that received the entry has ended.</exception>
     public void Publish(ReadOnlySpan<byte> data) => Collector?.Add(data);
+
+    /// <summary>Publishes an object as an event.</summary>
+    /// <typeparam name="TEvent">The type that watches read, not one that is derived from it.</typeparam>
+    /// <param name="value">The event.</param>
+    /// <param name="serializer">The state machine's serializer or JSON context.</param>
+    public void Publish<TEvent>(TEvent value, RaftSerializer serializer) =>
+        Publish((serializer ?? throw new ArgumentNullException(nameof(serializer))).ToBytes(value));
 }
 
 /// <summary>

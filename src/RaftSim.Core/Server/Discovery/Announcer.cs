@@ -13,6 +13,17 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
     public void Announce(ServerAddress address, Announcement announcement) =>
         outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(announcement));
 
+    /// <summary>
+    /// Asks for admission without giving up the first cluster. The address may be another name of the server that forms it.
+    /// </summary>
+    public void AskAsFounder(ServerAddress address)
+    {
+        if (!address.IsSameAs(self.Options.Address))
+        {
+            Announce(address, Describe(formation.First.Writer) with { WantsAnswer = true, Intent = JoinIntent.Asks });
+        }
+    }
+
     /// <summary>Answers an announcement, with the reason for a rejection if there is one.</summary>
     public void Answer(in Envelope envelope, Announcement question, string rejection = "")
     {

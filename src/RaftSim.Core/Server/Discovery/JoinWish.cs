@@ -20,7 +20,7 @@ internal sealed class JoinWish(ThisServer self)
     /// <summary>Asks from now on, because of the settings, an operator's request or an invitation.</summary>
     public void Ask() => Asks = true;
 
-    /// <summary>Asks from now on, because a cluster still writes to the server that had this address.</summary>
+    /// <summary>Asks from now on, because a cluster still writes to the server that had this address, or has answered.</summary>
     public void AskFormerCluster(MonoTime now) => (Asks, _formerClusterHeardAt) = (true, now);
 
     /// <summary>Records a sign of life of that cluster.</summary>

@@ -18,13 +18,22 @@ internal sealed class Joining(
     private JoinAttempt? _firstJoin;
 
     /// <summary>Whether this server may form a first cluster, because it is not meant to join one.</summary>
-    public bool MayForm => !self.Options.WaitToJoin && self.Options.Join.Count == 0 && !wish.Asks && _attempts.Count == 0;
+    public bool MayForm =>
+        !self.Options.WaitToJoin && (self.Options.Join.Count == 0 || IsLooking) && !wish.Asks && _attempts.Count == 0;
+
+    // A founder with addresses to join asks there, and forms a cluster only if no member answers.
+    private bool IsLooking => self.Options is { IsFounder: true, Join.Count: > 0 } && self.IsEmpty && !wish.Asks;
 
     private bool IsMember => !self.Raft.Leader.IsNone && self.Raft.Configuration.Contains(self.Id);
 
     /// <summary>Begins to join the addresses that the server was started with.</summary>
     public void Start()
     {
+        if (IsLooking)
+        {
+            return;
+        }
+
         foreach (ServerAddress address in self.Options.Join)
         {
             AddContact(address);
@@ -71,6 +80,11 @@ internal sealed class Joining(
     /// </summary>
     public void AnnounceToContacts(bool wantsAnswer)
     {
+        foreach (ServerAddress address in IsLooking ? self.Options.Join : [])
+        {
+            announcer.AskAsFounder(address);
+        }
+
         foreach (ServerAddress contact in _contacts)
         {
             announcer.Announce(contact, wantsAnswer);
@@ -169,7 +183,12 @@ internal sealed class Joining(
             return;
         }
 
-        if (!answer.IsEmpty)
+        if (!answer.IsEmpty && IsLooking)
+        {
+            wish.AskFormerCluster(now);
+            AddContact(envelope.FromAddress);
+        }
+        else if (!answer.IsEmpty)
         {
             wish.HearFormerCluster(now);
         }

@@ -1,0 +1,97 @@
+"""Lets RaftSim and Nomad take turns at the same work, and prints medians. See run."""
+import argparse
+import json
+import re
+import signal
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from statistics import median
+
+from clusters import NomadCluster, RaftSimCluster
+
+BODY = json.dumps({"Items": {"value": "x" * 256}})
+VARIABLE = "/v1/var/app/%05d"
+WORK = [
+    ("put", 1, "PUT", VARIABLE, BODY), ("put", 64, "PUT", VARIABLE, BODY), ("get", 1, "GET", VARIABLE),
+    ("get", 64, "GET", VARIABLE), ("get with `stale`", 1, "GET", VARIABLE + "?stale"),
+    ("a page of 20", 16, "GET", "/v1/vars?prefix=app/&per_page=20"),
+    ("autopilot's health", 64, "GET", "/v1/operator/autopilot/health")]
+
+
+class PlainNomad(NomadCluster):
+    """Without the metrics for Prometheus, which the tests turn on and which cost it time."""
+
+    def command_of(self, server):
+        command = super().command_of(server)
+        plain = self.folder / f"{server.name}-common.hcl"
+        plain.write_text(command[3].read_text().replace("prometheus_metrics = true", ""))
+        return [*command[:3], plain, *command[4:]]
+
+
+def fill(cluster):
+    cluster.settle()
+
+    def put(number):
+        return cluster.send(cluster.roles["leader"], "PUT", VARIABLE % number, BODY).status == "200"
+
+    cluster.wait_until("the first write", lambda: put(1))
+    with ThreadPoolExecutor(16) as callers:
+        assert all(callers.map(put, range(1, 10001))), "a write has failed"
+
+
+def rate(cluster, seconds, callers, *request):
+    cluster.settle()
+    report = subprocess.check_output(
+        ["wrk", "-t1", f"-c{callers}", f"-d{seconds}", "-s", Path(__file__).with_name("callers.lua"),
+         f"http://127.0.0.1:{cluster.roles['leader'].http}", "--", *request], text=True)
+    assert "Non-2xx" not in report or "health" in request[1], report
+    return float(re.search(r"Requests/sec: *(\S+)", report)[1])
+
+
+def milliseconds(cluster, program):
+    start = time.perf_counter()
+    assert cluster.run(cluster.roles["leader"], ["var", "get", "app/00001"], program).status == "exit 0"
+    return (time.perf_counter() - start) * 1000
+
+
+def print_row(title, turns):
+    ours, theirs = zip(*turns)
+    print(f"| {title} | {median(ours):,.0f} | {median(theirs):,.0f} | {median(a / b for a, b in turns):.2f} |", flush=True)
+
+
+def race(clusters, given):
+    for cluster in clusters:
+        cluster.start()
+        fill(cluster)
+
+    # The just-in-time compiler needs this time while all processors are busy.
+    for _, *work in WORK:
+        rate(clusters[0], 4, *work)
+    print("| requests a second | callers | RaftSim | Nomad | ratio |\n|---|---|---|---|---|")
+    for title, *work in WORK:
+        print_row(f"{title} | {work[0]}", [[rate(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)])
+    print("\n| `var get` in ms, beside | RaftSim | other | ratio |\n|---|---|---|---|")
+    for other in [None, *given.against]:
+        turns = [[milliseconds(clusters[0], program) for program in (given.program, other)] for _ in range(3 * given.turns)]
+        print_row(other or "Nomad", turns)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser()
+    for name in ("nomad", "program", "work"):
+        parser.add_argument(name)
+    parser.add_argument("--turns", type=int, default=5)
+    parser.add_argument("--against", action="append", default=[], type=lambda path: Path(path).resolve())
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    both = [
+        RaftSimCluster("builtin", f"{options.work}/raftsim", options.nomad, None, options.program),
+        PlainNomad("nomad", f"{options.work}/nomad", options.nomad, None)]
+    try:
+        race(both, options)
+    finally:
+        for one in both:
+            one.kill(one.servers)

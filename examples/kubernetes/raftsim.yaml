@@ -1,0 +1,120 @@
+# A cluster of raftsim server. Put your registry in place of REGISTRY:
+#   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
+#   kubectl apply -f raftsim.yaml
+#   kubectl exec raftsim-0 -- raftsim status
+# Clients use http://raftsim:4646. Every pod can, until you set up TLS and access control: see docs/SECURITY.md.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftsim
+spec:
+  # It leads only to ready pods, so a new server finds a member here.
+  selector: { app.kubernetes.io/name: raftsim }
+  ports:
+    - { name: http, port: 4646 }
+    - { name: raft, port: 4647 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftsim-peers
+spec:
+  # It gives each pod a name. Servers must find each other before they are ready.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: raftsim }
+  ports:
+    - { name: raft, port: 4647 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: raftsim
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: raftsim }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: raftsim
+spec:
+  replicas: 3
+  serviceName: raftsim-peers
+  # No server is ready without a majority, so none may wait for another.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: raftsim }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: raftsim }
+    spec:
+      # The variables for a service of this name would look like settings.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: raftsim }
+      containers:
+        - name: raftsim
+          image: REGISTRY/raftsim:1
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+          args:
+            - server
+            - --name=$(POD)
+            - --data-dir=/data/raft
+            - --http=0.0.0.0:4646
+            - --rpc=0.0.0.0:4647
+            - --advertise=$(POD).raftsim-peers:4647
+            # These three form the cluster, unless a member answers at --join. The list stays the same when the cluster grows.
+            - --peers=raftsim-0=raftsim-0.raftsim-peers:4647,raftsim-1=raftsim-1.raftsim-peers:4647,raftsim-2=raftsim-2.raftsim-peers:4647
+            - --join=raftsim:4647
+            - --min-quorum=3
+          ports:
+            - { name: http, containerPort: 4646 }
+            - { name: raft, containerPort: 4647 }
+          # A restart cannot bring back a majority, so only readiness depends on the other servers.
+          startupProbe:
+            httpGet: { path: /v1/regions, port: http }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /v1/regions, port: http }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # A limit for the processor would pause the leader, and cause elections.
+          resources:
+            requests: { cpu: 250m, memory: 512Mi }
+            limits: { memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 2Gi }

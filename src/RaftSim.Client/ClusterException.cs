@@ -1,0 +1,32 @@
+namespace RaftSim.Client;
+
+/// <summary>Why a call has failed.</summary>
+public enum ClusterErrorKind
+{
+    /// <summary>The server has refused the request, or its reply cannot be read. The message says why.</summary>
+    Refused = 0,
+
+    /// <summary>No server could answer in time. Nothing has changed.</summary>
+    Unavailable = 1,
+
+    /// <summary>A write may or may not have happened. Read to find out.</summary>
+    OutcomeUnknown = 2,
+
+    /// <summary>The variable has another index than the expected one, or is locked. Nothing has changed.</summary>
+    Conflict = 3,
+
+    /// <summary>The token is unknown, or lacks a right.</summary>
+    Denied = 4,
+}
+
+/// <summary>A call of a <see cref="ClusterClient"/> has failed.</summary>
+/// <param name="kind">The kind of failure.</param>
+/// <param name="message">One line with the cause.</param>
+public sealed class ClusterException(ClusterErrorKind kind, string message) : Exception(message)
+{
+    /// <summary>The kind of failure.</summary>
+    public ClusterErrorKind Kind { get; } = kind;
+
+    /// <summary>The variable that a write has met in a conflict. Its index is 0 if it is locked or missing.</summary>
+    internal VarData? Met { get; init; }
+}

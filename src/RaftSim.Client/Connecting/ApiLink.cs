@@ -1,0 +1,201 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+
+namespace RaftSim.Client;
+
+/// <summary>Sends single requests to one address, and puts their failures into words. Thread-safe.</summary>
+internal sealed class ApiLink : IDisposable
+{
+    private readonly ClusterClientOptions _options;
+    private readonly ApiCertificates _certificates;
+    private readonly HttpClient _http;
+    private readonly string _root;
+    private readonly string _parameters;
+    private readonly List<string> _secrets = [];
+
+    public ApiLink(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates)
+    {
+        (Address, _options, _certificates) = (address, options, certificates);
+        _root = address.SocketFile is null ? address.Url : "http://localhost";
+        _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
+
+        // A name may get other addresses, which only a new connection finds.
+        SocketsHttpHandler handler = new()
+        {
+            UseProxy = false,
+            UseCookies = false,
+            ConnectCallback = ConnectAsync,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+        };
+        if (new ProxyRules(options.Defaults).ProxyFor(new(_root)) is { } proxy)
+        {
+            UseProxy(handler, proxy);
+        }
+
+        _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        Identify(options.Given(NomadVariable.Token), address.Login ?? options.HttpAuth);
+
+        static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+    }
+
+    public ApiAddress Address { get; }
+
+    /// <summary>The time for opening a connection. A write that fails by it has certainly not happened.</summary>
+    public TimeSpan ConnectLimit { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether requests carry a token or a login.</summary>
+    public bool HasSecrets => _secrets.Count > 0;
+
+    private string Advice =>
+        _options.IsInteractive ? $"; to ask another server, use {_options.NameOf(NomadVariable.Address)}" : "";
+
+    /// <summary>Returns a request for a path, which may have a query.</summary>
+    public HttpRequestMessage RequestFor(HttpMethod method, string path)
+    {
+        bool needsQuery = _parameters.Length > 0 && !path.Contains('?', StringComparison.Ordinal);
+        return new(method, _root + path + (needsQuery ? "?" + _parameters[1..] : _parameters));
+    }
+
+    /// <summary>Returns a response as soon as its headers have arrived.</summary>
+    public Task<HttpResponseMessage> OpenAsync(HttpRequestMessage request, CancellationToken cancellation) =>
+        _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+
+    /// <summary>Returns whatever comes of a request within a time.</summary>
+    public async Task<ApiReply> ExchangeAsync(
+        HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation)
+    {
+        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limited.CancelAfter(limit);
+        try
+        {
+            using HttpRequestMessage request = RequestFor(method, path);
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+            using HttpResponseMessage reply = await _http.SendAsync(request, limited.Token).ConfigureAwait(false);
+            return ReplyOf(reply, await reply.Content.ReadAsByteArrayAsync(limited.Token).ConfigureAwait(false));
+        }
+        catch (OperationCanceledException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return new(ApiReply.Lost, $"{Address.Url} did not answer within {limit.TotalSeconds} seconds{Advice}");
+        }
+        catch (HttpRequestException e)
+        {
+            return ReplyOf(e);
+        }
+    }
+
+    /// <summary>Describes a response.</summary>
+    public ApiReply ReplyOf(HttpResponseMessage response, byte[] content)
+    {
+        int status = (int)response.StatusCode;
+        string body = Encoding.UTF8.GetString(content);
+
+        // A proxy, or a stopped server of `raftsim cluster`, answers only that there is no answer.
+        bool isAway = status is >= 502 and <= 504 || body.EndsWith(" is not running", StringComparison.Ordinal);
+        string problem = status is 200 ? "" : $"Unexpected response code: {status} ({Quote(body)}){(isAway ? Advice : "")}";
+        return new(status, problem, body, response.Headers) { Address = Address.Url };
+    }
+
+    /// <summary>Describes a request without a response.</summary>
+    public ApiReply ReplyOf(HttpRequestException failure)
+    {
+        bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+            or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
+        return new(isUnsent ? ApiReply.NotSent : ApiReply.Lost, Address.Url + failure.InnerException switch
+        {
+            AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
+
+            // With TLS 1.3, a server checks the client after the client has completed the handshake.
+            IOException when Address.IsSecure => " has closed the connection; it may require a "
+                + $"{_options.NameOf(NomadVariable.ClientCert)} from an authority that it trusts{Advice}",
+            _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{Advice}",
+        });
+    }
+
+    /// <summary>
+    /// Returns a server's text without secrets: an error page may repeat the request's headers. A very short secret stays,
+    /// because it would also match parts of words.
+    /// </summary>
+    public string Quote(string body) => _secrets.Where(static secret => secret.Length > ApiAddress.Mask.Length)
+        .Aggregate(body.Trim(), static (text, secret) => text.Replace(secret, ApiAddress.Mask, StringComparison.Ordinal));
+
+    /// <summary>Stops sending credentials.</summary>
+    public void Anonymize() => _http.DefaultRequestHeaders.Clear();
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    private void Identify(GivenValue? token, string? login)
+    {
+        if (token is not null)
+        {
+            _http.DefaultRequestHeaders.Add("X-Nomad-Token", token.Value.AsSpan().ContainsAnyExceptInRange(' ', '~')
+                ? throw new SettingException($"{token.Source}: must be printable ASCII characters")
+                : token.Value);
+            _secrets.Add(token.Value.Trim());
+        }
+
+        if (login is not null)
+        {
+            string whole = login.Contains(':', StringComparison.Ordinal) ? login : login + ":";
+            string encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(whole));
+            _http.DefaultRequestHeaders.Authorization = new("Basic", encoded);
+            _secrets.AddRange([encoded, whole.Split(':', 2)[1]]);
+        }
+    }
+
+    private void UseProxy(SocketsHttpHandler handler, Uri proxy)
+    {
+        string[] login = Array.ConvertAll(proxy.UserInfo.Split(':', 2), Uri.UnescapeDataString);
+        handler.UseProxy = true;
+        handler.SslOptions = _certificates.For(new Uri(_root).IdnHost);
+        handler.Proxy = new WebProxy($"{proxy.Scheme}://{proxy.Host}:{(proxy.Port < 0 ? 1080 : proxy.Port)}")
+        {
+            Credentials = login is [""] ? null : new NetworkCredential(login[0], login.ElementAtOrDefault(1)),
+        };
+    }
+
+    // The handler would send the host of the address as the server's name, whatever the settings say. It leaves a connection
+    // that has TLS as it is. A connection to a proxy gets none here.
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limited.CancelAfter(ConnectLimit);
+        NetworkStream plain;
+        try
+        {
+            Task<Socket> opening = Address.SocketFile is { } file
+                ? Dialer.OpenAsync(new UnixDomainSocketEndPoint(file), limited.Token)
+                : Dialer.ConnectAsync(context.DnsEndPoint, limited.Token);
+            plain = new(await opening.ConfigureAwait(false), ownsSocket: true);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new SocketException((int)SocketError.TimedOut);
+        }
+
+        Uri target = context.InitialRequestMessage.RequestUri!;
+        bool isDirect = context.InitialRequestMessage.Method != HttpMethod.Connect && context.DnsEndPoint.Port == target.Port;
+        return target.Scheme is "https" && isDirect
+            ? await SecureAsync(plain, target, cancellation).ConfigureAwait(false)
+            : plain;
+    }
+
+    private async Task<Stream> SecureAsync(NetworkStream plain, Uri target, CancellationToken cancellation)
+    {
+        SslStream tls = new(plain);
+        try
+        {
+            await tls.AuthenticateAsClientAsync(_certificates.For(target.IdnHost), cancellation).ConfigureAwait(false);
+            return tls;
+        }
+        catch
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+}

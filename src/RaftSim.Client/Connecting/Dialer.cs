@@ -1,0 +1,81 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace RaftSim.Client;
+
+/// <summary>
+/// Opens connections as Go and curl do. .NET tries the addresses of a host one after the other, so a dead one would use up the
+/// whole time. Source: RFC 8305.
+/// </summary>
+internal static class Dialer
+{
+    private static readonly TimeSpan _headStart = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Returns a connection to the first address of a host that accepts one.</summary>
+    public static Task<Socket> ConnectAsync(DnsEndPoint host, CancellationToken cancellation) =>
+        IPAddress.TryParse(host.Host, out IPAddress? address)
+            ? OpenAsync(new IPEndPoint(Reachable(address), host.Port), cancellation)
+            : ResolveAsync(host, cancellation);
+
+    /// <summary>Tries the ends in their order, without waiting long for any of them.</summary>
+    public static async Task<Socket> RaceAsync(EndPoint[] ends, CancellationToken cancellation)
+    {
+        using CancellationTokenSource decided = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task<Socket> first = OpenAsync(ends[0], decided.Token);
+        await ((Task)first.WaitAsync(_headStart, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (first.IsCompletedSuccessfully || ends.Length == 1)
+        {
+            return await first.ConfigureAwait(false);
+        }
+
+        Socket? winner = null;
+        await foreach (Task<Socket> ended in Task.WhenEach(first, RaceAsync(ends[1..], decided.Token)).ConfigureAwait(false))
+        {
+            if (ended is { Exception: null, IsCanceled: false })
+            {
+                winner?.Dispose();
+                winner = await ended.ConfigureAwait(false);
+                await decided.CancelAsync().ConfigureAwait(false);
+            }
+        }
+
+        return winner ?? await first.ConfigureAwait(false);
+    }
+
+    /// <summary>Connects to one end.</summary>
+    public static async Task<Socket> OpenAsync(EndPoint end, CancellationToken cancellation)
+    {
+        Socket socket = end is IPEndPoint
+            ? new(end.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+            : new(end.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(end, cancellation).ConfigureAwait(false);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    // Users copy the address to which a server binds.
+    private static IPAddress Reachable(IPAddress address) => address switch
+    {
+        _ when address.Equals(IPAddress.Any) => IPAddress.Loopback,
+        _ when address.Equals(IPAddress.IPv6Any) => IPAddress.IPv6Loopback,
+        _ => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address,
+    };
+
+    private static async Task<Socket> ResolveAsync(DnsEndPoint host, CancellationToken cancellation)
+    {
+        // Source: RFC 6761, section 6.3.
+        IPAddress[] found = $".{host.Host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
+            ? [IPAddress.Loopback, IPAddress.IPv6Loopback]
+            : await Dns.GetHostAddressesAsync(host.Host, cancellation).ConfigureAwait(false);
+        return found.Length == 0
+            ? throw new SocketException((int)SocketError.HostNotFound)
+            : await RaceAsync([.. found.Select(one => new IPEndPoint(one, host.Port))], cancellation).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,47 @@
+using System.Net;
+
+namespace RaftSim.Client;
+
+/// <summary>
+/// Chooses a proxy by the environment, as Go and curl do. Where the two differ, a request goes directly. The rules of .NET know
+/// no <c>*</c>, ports or networks in <c>NO_PROXY</c>, and would send the token to a proxy that the user has excluded.
+/// </summary>
+/// <param name="variable">Returns an environment variable.</param>
+internal sealed class ProxyRules(Func<string, GivenValue?> variable)
+{
+    /// <summary>Returns the proxy for a server; <see langword="null"/> to connect directly.</summary>
+    public Uri? ProxyFor(Uri server)
+    {
+        // A loopback address means another machine to a proxy.
+        if ((Find(server.Scheme + "_proxy") ?? Find("all_proxy")) is not { } proxy || server.IsLoopback || IsExcluded(server))
+        {
+            return null;
+        }
+
+        string url = proxy.Value.Contains("://", StringComparison.Ordinal) ? proxy.Value : "http://" + proxy.Value;
+        return Uri.TryCreate(url.Replace("socks5h:", "socks5:", StringComparison.Ordinal), UriKind.Absolute, out Uri? found)
+            && found.Scheme is "http" or "https" or "socks4" or "socks4a" or "socks5"
+                ? found
+                : throw (proxy with { Value = ApiAddress.Masked(proxy.Value) }).Broken("must be a URL such as http://proxy:3128");
+    }
+
+    private static bool Covers(string entry, Uri server)
+    {
+        string port = $":{server.Port}";
+        bool hasPort = entry.EndsWith(port, StringComparison.Ordinal) && (entry[0] is '[' || entry.AsSpan().Count(':') == 1);
+        entry = hasPort ? entry[..^port.Length] : entry;
+        if (!IPAddress.TryParse(server.Host, out IPAddress? address))
+        {
+            return $".{server.IdnHost.TrimEnd('.')}".EndsWith($".{entry.Trim('*', '.')}", StringComparison.OrdinalIgnoreCase);
+        }
+
+        return IPNetwork.TryParse(entry, out IPNetwork network)
+            ? network.Contains(address)
+            : IPAddress.TryParse(entry.Trim('[', ']'), out IPAddress? one) && one.Equals(address);
+    }
+
+    private bool IsExcluded(Uri server) => $"localhost,0.0.0.0,::,{variable("NO_PROXY")?.Value},{variable("no_proxy")?.Value}"
+        .Split([',', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Any(entry => entry is "*" || Covers(entry, server));
+
+    private GivenValue? Find(string name) => variable(name) ?? variable(name.ToUpperInvariant());
+}

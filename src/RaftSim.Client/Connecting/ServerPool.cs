@@ -1,0 +1,144 @@
+namespace RaftSim.Client;
+
+/// <summary>
+/// Sends requests to the server that has answered last. After a passing failure, it repeats them at the next address.
+/// Thread-safe.
+/// </summary>
+internal sealed class ServerPool : IDisposable
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
+
+    private readonly ApiCertificates _certificates;
+    private readonly Lock _gate = new();
+
+    // The given addresses, and then those that a local cluster has named.
+    private readonly List<ApiLink> _links;
+    private volatile ApiLink _current;
+    private volatile bool _hasAnswered;
+
+    public ServerPool(ClusterClientOptions options)
+    {
+        ApiAddress[] addresses = ApiAddress.ParseAll(options.Given(NomadVariable.Address) ?? new("", ApiAddress.Default));
+        (Options, Count, _certificates) = (options, addresses.Length, new(options));
+        TimeSpan connectLimit = TimeSpan.FromSeconds(Count > 1 ? 4 : 30);
+        _links =
+            [.. addresses.Select(address => new ApiLink(address, options, _certificates) { ConnectLimit = connectLimit })];
+        _current = _links[0];
+        Usual = new(Retries.AnswerLimit, options.RetryTime == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : options.RetryTime);
+    }
+
+    public ClusterClientOptions Options { get; }
+
+    /// <summary>The number of given addresses.</summary>
+    public int Count { get; }
+
+    /// <summary>The server that gets the next request.</summary>
+    public ApiLink Current => _current;
+
+    /// <summary>The retries of an ordinary call.</summary>
+    public Retries Usual { get; }
+
+    /// <summary>Sends a request until it gets a lasting answer or its retries end, and returns the last response.</summary>
+    public async Task<ApiReply> SendAsync(
+        HttpMethod method, string path, string? body, Retries retries, CancellationToken cancellation)
+    {
+        bool isInDoubt = false;
+        ApiReply? answered = null;
+        long start = Options.Time.GetTimestamp();
+        for (long attempts = 1; ; attempts++)
+        {
+            (ApiLink link, long sentAt) = (_current, Options.Time.GetTimestamp());
+            ApiReply reply = await link.ExchangeAsync(method, path, body, retries.Attempt, cancellation).ConfigureAwait(false);
+            NoteAnswer(reply);
+            isInDoubt |= method != HttpMethod.Get && reply is { IsPassing: true, IsPostponed: false };
+            reply = reply with { SentAt = sentAt, IsInDoubt = isInDoubt };
+            if (!(retries.When?.Invoke(reply) ?? reply.IsPassing))
+            {
+                return reply;
+            }
+
+            bool isLocalMove = Count == 1 && retries.Total > TimeSpan.Zero
+                && await MoveInLocalClusterAsync(link, cancellation).ConfigureAwait(false);
+            MoveOn(link);
+            answered = reply.Status > 0 ? reply : answered;
+            if (attempts > retries.Count || (attempts >= Count && Options.Time.GetElapsedTime(start) >= TimeFor(retries)))
+            {
+                // A server that has no leader explains more than one that is dead.
+                return (answered ?? reply) with { IsInDoubt = isInDoubt };
+            }
+
+            if (attempts % Count == 0 && !isLocalMove)
+            {
+                retries.Pausing?.Invoke(reply);
+                await PauseAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Waits as long as between two rounds of attempts.</summary>
+    public Task PauseAsync(CancellationToken cancellation) => Task.Delay(_pause, Options.Time, cancellation);
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _links.ForEach(static link => link.Dispose());
+        }
+    }
+
+    private static int PortOf(string url) => Uri.TryCreate(url, UriKind.Absolute, out Uri? address) ? address.Port : 0;
+
+    private void NoteAnswer(ApiReply reply)
+    {
+        if (reply.Headers is not null)
+        {
+            _hasAnswered = true;
+        }
+    }
+
+    // Nothing waits for ever for addresses that have never answered, because they may be wrong.
+    private TimeSpan TimeFor(Retries retries) => _hasAnswered
+        ? retries.Total
+        : Retries.Shorter(retries.Total, Options.IsInteractive ? TimeSpan.Zero : Usual.Total);
+
+    // Several callers may fail at one server, and must not each skip another one.
+    private void MoveOn(ApiLink failed)
+    {
+        lock (_gate)
+        {
+            _current = _current == failed ? _links[(_links.IndexOf(failed) + 1) % Count] : _current;
+        }
+    }
+
+    // In `raftsim cluster`, the port of a server that was killed, paused or cut off still lists the others. Only the port
+    // changes, so that the token never goes to a host that the user has not named.
+    private async Task<bool> MoveInLocalClusterAsync(ApiLink failed, CancellationToken cancellation)
+    {
+        ApiReply reply = await failed.ExchangeAsync(HttpMethod.Get, "/ui/lab", null, TimeSpan.FromSeconds(2), cancellation)
+            .ConfigureAwait(false);
+        NoteAnswer(reply);
+        (string Name, string State, int Port)[] servers =
+        [
+            .. (reply.TryRead(static lab => lab["Servers"].Items) ?? [])
+                .Select(static one => (one["Name"].Text, one["State"].Text, Port: PortOf("http://" + one["Http"].Text)))
+                .Where(static one => one.Port > 0),
+        ];
+        if (Array.Find(servers, one => one.Port == PortOf(failed.Address.Url)) is not { State: not (null or "running") } asked
+            || Array.Find(servers, static one => one.State is "running") is not { Port: > 0 } other)
+        {
+            return false;
+        }
+
+        string url = new UriBuilder(failed.Address.Url) { Port = other.Port }.Uri.AbsoluteUri.TrimEnd('/');
+        ApiAddress address = failed.Address with { Url = url };
+        lock (_gate)
+        {
+            _current = _links.Find(link => link.Address == address) ?? new(address, Options, _certificates);
+            _links.AddRange(_links.Contains(_current) ? [] : [_current]);
+        }
+
+        Options.Log?.Invoke($"{asked.Name} is {asked.State}; asking {other.Name} at {url}");
+        return true;
+    }
+}

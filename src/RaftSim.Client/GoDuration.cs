@@ -1,0 +1,45 @@
+using System.Globalization;
+
+namespace RaftSim.Client;
+
+/// <summary>Durations as servers write and read them, such as <c>1m30s</c> and <c>39.14ms</c>.</summary>
+internal static class GoDuration
+{
+    private const string Digits = "0123456789.";
+    private const long NanosMax = long.MaxValue - (long.MaxValue % TimeSpan.NanosecondsPerTick);
+
+    public static string Format(TimeSpan span) =>
+        ((decimal)span.Ticks / TimeSpan.TicksPerSecond).ToString(CultureInfo.InvariantCulture) + "s";
+
+    /// <summary>
+    /// Returns <see langword="null"/> for any other text. Rounds away from zero, because <c>-1ns</c> means "never".
+    /// </summary>
+    public static TimeSpan? Parse(string text)
+    {
+        decimal? nanos = text.Length > 0 ? 0 : null;
+        for (ReadOnlySpan<char> rest = text.TrimStart('-'); nanos is not null && !rest.IsEmpty;)
+        {
+            ReadOnlySpan<char> unit = rest.TrimStart(Digits), number = rest[..^unit.Length];
+            rest = unit.TrimStart("hmsnuµ");
+            nanos += decimal.TryParse(number, CultureInfo.InvariantCulture, out decimal count) && count < 1e15m
+                ? count * NanosOf(unit[..^rest.Length])
+                : null;
+            nanos = nanos > NanosMax ? NanosMax : nanos;
+        }
+
+        return nanos is { } whole
+            ? new TimeSpan((long)Math.Ceiling(whole / TimeSpan.NanosecondsPerTick) * (text[0] is '-' ? -1 : 1))
+            : null;
+    }
+
+    private static long? NanosOf(ReadOnlySpan<char> unit) => unit switch
+    {
+        "ns" => 1,
+        "µs" or "us" => 1_000,
+        "ms" => 1_000_000,
+        "s" => 1_000_000_000,
+        "m" => 60_000_000_000,
+        "h" => 3_600_000_000_000,
+        _ => null,
+    };
+}

@@ -1,0 +1,65 @@
+using System.Text.Json.Nodes;
+
+namespace RaftSim.Client;
+
+/// <summary>The settings of autopilot, which all servers share.</summary>
+public sealed record AutopilotConfiguration
+{
+    internal const string Path = "/v1/operator/autopilot/configuration";
+
+    /// <summary>Whether dead servers are removed.</summary>
+    public bool CleanupDeadServers { get; init; } = true;
+
+    /// <summary>How long a healthy server may be without contact to the leader.</summary>
+    public TimeSpan LastContactThreshold { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How many entries a healthy server may lack.</summary>
+    public ulong MaxTrailingLogs { get; init; } = 250;
+
+    /// <summary>The number of voters that the removal of dead servers leaves.</summary>
+    public ulong MinQuorum { get; init; }
+
+    /// <summary>How long a server must be healthy before it gets a vote.</summary>
+    public TimeSpan ServerStabilizationTime { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether each zone has one voter.</summary>
+    public bool EnableRedundancyZones { get; init; }
+
+    /// <summary>Whether new servers get their votes whatever their version is.</summary>
+    public bool DisableUpgradeMigration { get; init; }
+
+    /// <summary>Whether upgrades use the servers' custom versions.</summary>
+    public bool EnableCustomUpgrades { get; init; }
+
+    /// <summary>The index of the first write.</summary>
+    public ulong CreateIndex { get; init; }
+
+    /// <summary>The index of the last write, which check-and-set compares.</summary>
+    public ulong ModifyIndex { get; init; }
+
+    internal static AutopilotConfiguration Read(JsonFields json) => new()
+    {
+        CleanupDeadServers = json[nameof(CleanupDeadServers)].Flag,
+        LastContactThreshold = json[nameof(LastContactThreshold)].Span ?? throw new FormatException("it has no settings"),
+        MaxTrailingLogs = json[nameof(MaxTrailingLogs)].Number,
+        MinQuorum = json[nameof(MinQuorum)].Number,
+        ServerStabilizationTime = json[nameof(ServerStabilizationTime)].Span ?? default,
+        EnableRedundancyZones = json[nameof(EnableRedundancyZones)].Flag,
+        DisableUpgradeMigration = json[nameof(DisableUpgradeMigration)].Flag,
+        EnableCustomUpgrades = json[nameof(EnableCustomUpgrades)].Flag,
+        CreateIndex = json[nameof(CreateIndex)].Number,
+        ModifyIndex = json[nameof(ModifyIndex)].Number,
+    };
+
+    internal string ToJson() => new JsonObject
+    {
+        [nameof(CleanupDeadServers)] = CleanupDeadServers,
+        [nameof(LastContactThreshold)] = GoDuration.Format(LastContactThreshold),
+        [nameof(MaxTrailingLogs)] = MaxTrailingLogs,
+        [nameof(MinQuorum)] = MinQuorum,
+        [nameof(ServerStabilizationTime)] = GoDuration.Format(ServerStabilizationTime),
+        [nameof(EnableRedundancyZones)] = EnableRedundancyZones,
+        [nameof(DisableUpgradeMigration)] = DisableUpgradeMigration,
+        [nameof(EnableCustomUpgrades)] = EnableCustomUpgrades,
+    }.ToJsonString();
+}

@@ -1,0 +1,26 @@
+namespace RaftSim.Client;
+
+/// <summary>The servers that take part in Raft.</summary>
+/// <param name="Servers">The servers.</param>
+/// <param name="Index">The index of the entry that has made this configuration.</param>
+public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong Index)
+{
+    internal const string Path = "/v1/operator/raft/configuration";
+
+    internal static RaftConfiguration Read(JsonFields json) =>
+        new(JsonFields.Whole(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number);
+}
+
+/// <summary>A server that takes part in Raft.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Name">Its name with its region, such as <c>s1.global</c>.</param>
+/// <param name="Address">Its Raft address.</param>
+/// <param name="IsLeader">Whether it leads.</param>
+/// <param name="IsVoter">Whether it has a vote.</param>
+public sealed record RaftPeer(string Id, string Name, string Address, bool IsLeader, bool IsVoter)
+{
+    // The configuration has a Node, and the health report a Name.
+    internal static RaftPeer Read(JsonFields json) => new(
+        json["ID"].Text, json["Node"].Text + json[nameof(Name)].Text, json[nameof(Address)].Text, json["Leader"].Flag,
+        json["Voter"].Flag);
+}

@@ -1,0 +1,132 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftSim.Client;
+
+/// <summary>The requests about variables. Each failure is a <see cref="ClusterException"/>.</summary>
+internal sealed class VarClient(ServerPool servers)
+{
+    public const int Conflict = 409;
+
+    /// <summary>
+    /// How long a read waits. It is short, because a server that vanishes in silence is noticed only afterwards.
+    /// </summary>
+    public static TimeSpan Wait => TimeSpan.FromSeconds(10);
+
+    public ServerPool Servers => servers;
+
+    /// <summary>Returns the variable in the reply to a read, or <see langword="null"/> if there is no such variable.</summary>
+    public static VarData? Found(ApiReply reply) =>
+        reply.Status is 404 && reply.Says("variable not found") ? null : Checked(reply).Read(VarData.Read);
+
+    /// <summary>Returns the variable that a write has met. Its index is 0 if it is locked or missing.</summary>
+    public static VarData Met(ApiReply conflict) => (conflict with { Status = 200 }).Read(VarData.Read);
+
+    /// <summary>Returns the variables of a page.</summary>
+    public static VarData[] Listed(ApiReply page) => Checked(page).Read(static list => list.List("variables", VarData.Read));
+
+    /// <summary>Sends a request about a variable.</summary>
+    public Task<ApiReply> SendAsync(
+        HttpMethod method, string path, string query, VarData? body, Retries retries, CancellationToken cancellation) =>
+        servers.SendAsync(method, "/v1/var/" + VarData.CleanPath(path) + query, body?.ToJson(), retries, cancellation);
+
+    public async Task<VarData?> GetAsync(string path, CancellationToken cancellation) =>
+        Found(await SendAsync(HttpMethod.Get, path, "", null, servers.Usual, cancellation).ConfigureAwait(false));
+
+    public Task<ApiReply> PageAsync(string prefix, ulong size, string token, CancellationToken cancellation) => servers.SendAsync(
+        HttpMethod.Get,
+        $"/v1/vars?prefix={Uri.EscapeDataString(prefix)}&per_page={size}&next_token={Uri.EscapeDataString(token)}",
+        null, servers.Usual, cancellation);
+
+    public async Task<VarData> PutAsync(VarData wanted, ulong? index, CancellationToken cancellation)
+    {
+        ApiReply reply = await SendAsync(HttpMethod.Put, wanted.Path!, Cas(index), wanted, servers.Usual, cancellation)
+            .ConfigureAwait(false);
+        return reply.Status is Conflict ? throw Refusal(reply, index) : Checked(reply).Read(VarData.Read);
+    }
+
+    public async Task DeleteAsync(string path, ulong? index, CancellationToken cancellation)
+    {
+        ApiReply reply = await SendAsync(HttpMethod.Delete, path, Cas(index), null, servers.Usual, cancellation)
+            .ConfigureAwait(false);
+        if (reply.Status is not (200 or 204 or Conflict))
+        {
+            throw Checked(reply).ToException();
+        }
+
+        // A repeated deletion conflicts with its own first attempt, if that was carried out.
+        if (reply.Status is Conflict && !(reply.IsInDoubt && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
+        {
+            throw Refusal(reply, index);
+        }
+    }
+
+    /// <summary>Whether a read shows that a variable does not exist.</summary>
+    public async Task<bool> IsMissingAsync(string path, CancellationToken cancellation) =>
+        await SendAsync(HttpMethod.Get, path, "", null, servers.Usual, cancellation).ConfigureAwait(false) is { Status: 404 };
+
+    /// <summary>Returns a variable now, after each change, and whenever a wait has ended without one.</summary>
+    public async IAsyncEnumerable<VarData?> FollowAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        Retries retries = servers.Usual with { Total = TimeSpan.MaxValue };
+        for (ApiReply? reply = null; ;)
+        {
+            yield return Found(reply = await ReadAfterAsync(path, reply, Wait, retries, cancellation).ConfigureAwait(false));
+        }
+    }
+
+    /// <summary>Reads a variable when it has changed since an earlier reply, or when the wait is over.</summary>
+    public async Task<ApiReply> ReadAfterAsync(
+        string path, ApiReply? last, TimeSpan wait, Retries retries, CancellationToken cancellation)
+    {
+        bool isAway = false;
+        retries = retries with
+        {
+            Attempt = last is null ? retries.Attempt : retries.Attempt + wait,
+
+            // The same read has succeeded before, so every error of a server or a proxy may pass.
+            When = last is null ? null : static reply => reply.IsPassing || reply.Status >= 500,
+            Pausing = reply => Report(away: true, $"Waiting for the cluster: {reply.Problem}"),
+        };
+        string query = last is null ? "" : $"?index={last.Index}&wait={GoDuration.Format(wait)}";
+        ApiReply next = await SendAsync(HttpMethod.Get, path, query, null, retries, cancellation).ConfigureAwait(false);
+        Report(away: isAway && next.IsPassing, "Watching again");
+
+        // A server or a proxy that does not wait must not cause a busy loop.
+        if (next.Index == last?.Index && servers.Options.Time.GetElapsedTime(next.SentAt) < wait)
+        {
+            await servers.PauseAsync(cancellation).ConfigureAwait(false);
+        }
+
+        return next;
+
+        void Report(bool away, string line)
+        {
+            if (away != isAway)
+            {
+                isAway = away;
+                servers.Options.Log?.Invoke(line);
+            }
+        }
+    }
+
+    private static string Cas(ulong? index) => index is null ? "" : $"?cas={index}";
+
+    private static ApiReply Checked(ApiReply reply) => reply is { Status: 404, Body: "" }
+        ? reply with { Problem = $"the server at {reply.Address} has no variables: upgrade it" }
+        : reply;
+
+    private static ClusterException Refusal(ApiReply reply, ulong? index)
+    {
+        VarData met = Met(reply);
+        string conflict = $"Check-and-Set conflict: variable \"{met.Path}\"";
+        string message = (index, met.ModifyIndex) switch
+        {
+            _ when reply.IsInDoubt => "outcome unknown: an attempt got no answer, and the next one met a conflict",
+            (null, _) => $"variable \"{met.Path}\" is locked",
+            (_, 0) => $"{conflict} does not exist or is locked, so it does not match the index {index}",
+            (0, _) => $"{conflict} exists with the index {met.ModifyIndex}",
+            _ => $"{conflict} has the index {met.ModifyIndex}, not {index}",
+        };
+        return new(reply.IsInDoubt ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict, message) { Met = met };
+    }
+}

@@ -1,0 +1,100 @@
+using Microsoft.Extensions.Configuration;
+
+namespace RaftSim.Client;
+
+/// <summary>Offers the items of a variable as settings, and reloads them when they change.</summary>
+internal sealed class VariableConfiguration(VarClient client, string path, bool isOptional) : ConfigurationProvider, IDisposable
+{
+    private readonly Lock _gate = new();
+    private CancellationTokenSource? _watch;
+
+    /// <inheritdoc/>
+    public override void Load()
+    {
+        VarData? variable = null;
+        try
+        {
+            variable = client.GetAsync(path, CancellationToken.None).GetAwaiter().GetResult();
+        }
+        catch (ClusterException e) when (e.Kind is ClusterErrorKind.Unavailable && (isOptional || _watch is not null))
+        {
+            Report(e);
+            if (_watch is not null)
+            {
+                return;
+            }
+        }
+
+        if (variable is null && !isOptional && _watch is null)
+        {
+            throw new ClusterException(ClusterErrorKind.Refused, $"variable \"{path}\" does not exist, and is not optional");
+        }
+
+        // An earlier watch may have passed this reading. A new one begins at it, and so misses no change.
+        lock (_gate)
+        {
+            Data = SettingsOf(variable);
+            _watch?.Cancel();
+            _watch = new();
+            _ = WatchAsync(variable, _watch.Token);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _watch?.Cancel();
+
+    /// <inheritdoc/>
+    public override string ToString() => $"variable {path}";
+
+    private Dictionary<string, string?> SettingsOf(VarData? variable)
+    {
+        Dictionary<string, string?> settings = new(StringComparer.OrdinalIgnoreCase);
+        foreach ((string key, string value) in variable?.Items?.ToArray() ?? [])
+        {
+            if (!settings.TryAdd(key.Replace("__", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal), value))
+            {
+                throw new FormatException($"key \"{key}\" of variable \"{path}\": must occur only once, in any letter case");
+            }
+        }
+
+        return settings;
+    }
+
+    private async Task WatchAsync(VarData? loaded, CancellationToken ended)
+    {
+        while (true)
+        {
+            try
+            {
+                await foreach (VarData? now in client.FollowAsync(path, ended).ConfigureAwait(false))
+                {
+                    if (!VarData.HaveSameItems(now, loaded))
+                    {
+                        Replace(loaded = now, ended);
+                    }
+                }
+            }
+            catch (Exception e) when (e is ClusterException or AggregateException or FormatException)
+            {
+                // A right may return, and the next values may be valid.
+                Report(e);
+                TimeSpan pause = e is ClusterException ? VarClient.Wait : TimeSpan.Zero;
+                await Task.Delay(pause, client.Servers.Options.Time, ended).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private void Replace(VarData? variable, CancellationToken ended)
+    {
+        lock (_gate)
+        {
+            ended.ThrowIfCancellationRequested();
+            Data = SettingsOf(variable);
+        }
+
+        OnReload();
+    }
+
+    private void Report(Exception failure) =>
+        client.Servers.Options.Log?.Invoke($"Loading the settings in \"{path}\" has failed: {failure.Message}");
+}

@@ -1,0 +1,86 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Json;
+
+namespace RaftSim.Variables;
+
+/// <summary>
+/// The queries for one variable or a short page, which the state machine answers with the body of the HTTP reply. That saves
+/// writing and reading each variable once more. They are never stored, and their first byte distinguishes them from JSON.
+/// </summary>
+internal static class ReplyQuery
+{
+    [Flags]
+    private enum Kinds : byte
+    {
+        None = 0,
+        WithLocks = 1,
+        Page = 2,
+        WithRules = 4,
+    }
+
+    /// <summary>Asks for a variable.</summary>
+    public static byte[] Read(byte[] path, bool withLocks) => [(byte)(withLocks ? Kinds.WithLocks : Kinds.None), .. path];
+
+    /// <summary>Asks for a page. Only callers without rules, which have a management token, see locks.</summary>
+    public static byte[] Page(ListVariables list) =>
+        [(byte)(Kinds.Page | (list.Rules is null ? Kinds.WithLocks : Kinds.WithRules)), .. VariableJson.Serializer.ToBytes(list)];
+
+    /// <summary>Whether a query is one of these.</summary>
+    public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
+
+    /// <summary>Whether it may have to look at many paths.</summary>
+    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((Kinds)query.Span[0]).HasFlag(Kinds.WithRules);
+
+    /// <summary>Writes the index, the length of the next page's first path, that path, and the body.</summary>
+    public static void Answer(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+    {
+        Kinds kind = (Kinds)query.Span[0];
+        using Utf8JsonWriter json = new(result, new JsonWriterOptions { SkipValidation = true });
+        if (!kind.HasFlag(Kinds.Page))
+        {
+            Variable? found = table.Find(Encoding.UTF8.GetString(query.Span[1..]));
+            WriteHead(result, found?.Modified.Index ?? table.Index, "");
+            Show(found);
+            return;
+        }
+
+        ListVariables list = VariableJson.Serializer.Read<ListVariables>(query[1..]);
+        Variable[] page = [.. table.List(list.Prefix, list.From, list.Rules).Take(list.Limit + 1)];
+        WriteHead(result, table.Index, page.ElementAtOrDefault(list.Limit)?.Path ?? "");
+        json.WriteStartArray();
+        foreach (Variable variable in page.Take(list.Limit))
+        {
+            Show(variable with { Items = null });
+        }
+
+        json.WriteEndArray();
+
+        void Show(Variable? variable)
+        {
+            if (variable is not null)
+            {
+                NomadForm.Write(json, kind.HasFlag(Kinds.WithLocks) ? variable : variable with { Lock = null });
+            }
+        }
+    }
+
+    /// <summary>Reads an answer. The body of a missing variable is empty.</summary>
+    public static (LogIndex Index, string? Next, ReadOnlyMemory<byte> Body) Parse(ReadOnlyMemory<byte> answer)
+    {
+        ReadOnlySpan<byte> next = answer.Span.Slice(sizeof(ulong) + 1, answer.Span[sizeof(ulong)]);
+        return (
+            new(BinaryPrimitives.ReadUInt64LittleEndian(answer.Span)), next.IsEmpty ? null : Encoding.UTF8.GetString(next),
+            answer[(sizeof(ulong) + 1 + next.Length)..]);
+    }
+
+    // A path has at most 128 characters, all of them ASCII.
+    private static void WriteHead(IBufferWriter<byte> result, ulong index, string next)
+    {
+        Span<byte> head = result.GetSpan(sizeof(ulong) + 1 + next.Length);
+        BinaryPrimitives.WriteUInt64LittleEndian(head, index);
+        head[sizeof(ulong)] = (byte)Encoding.ASCII.GetBytes(next, head[(sizeof(ulong) + 1)..]);
+        result.Advance(sizeof(ulong) + 1 + next.Length);
+    }
+}

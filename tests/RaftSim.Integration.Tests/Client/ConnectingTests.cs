@@ -1,0 +1,104 @@
+using System.Net;
+using System.Net.Sockets;
+using FsCheck.Xunit;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Client;
+using RaftSim.Conformance;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Client;
+
+/// <summary>Tests that the client connects as those of Nomad and curl do, and reads what servers write.</summary>
+public sealed class ConnectingTests
+{
+    private const string Missing = "404 variable not found";
+
+    // Goal: no token goes to a proxy that the user has excluded, in any of the usual spellings.
+    [Theory]
+    [InlineData("a.example.test", "*", true)]
+    [InlineData("a.example.test", "other, *.example.test", true)]
+    [InlineData("a.example.test.", "EXAMPLE.test", true)]
+    [InlineData("example.test", ".example.test", true)]
+    [InlineData("example.test", "example.test:4646", true)]
+    [InlineData("example.test", "example.test:80,ample.test,.", false)]
+    [InlineData("192.0.2.7", "192.0.2.0/24", true)]
+    [InlineData("192.0.2.7", "192.0.2.1/24", true)]
+    [InlineData("192.0.2.7", "192.0.2.7:80,2.7,192.0.3.0/24", false)]
+    [InlineData("[2001:db8::1]", "2001:DB8:0::1", true)]
+    [InlineData("[2001:db8::1]", "[2001:db8::1]:4646", true)]
+    [InlineData("127.0.0.2", "", true)]
+    public void Excluded_hosts_are_reached_directly(string host, string excluded, bool isDirect)
+    {
+        ProxyRules rules = new(name => name switch
+        {
+            "HTTP_PROXY" => new(name, "proxy:3128"),
+            "NO_PROXY" => new(name, excluded),
+            _ => null,
+        });
+
+        Assert.Equal(isDirect ? null : new("http://proxy:3128"), rules.ProxyFor(new($"http://{host}:4646")));
+        Assert.Null(rules.ProxyFor(new($"https://{host}:4646")));
+    }
+
+    // Goal: these names of the own machine work, and any other host is asked through the proxy.
+    [Theory]
+    [InlineData("0.0.0.0", 0)]
+    [InlineData("nomad.localhost", 0)]
+    [InlineData("nomad.example.test", 1)]
+    public async Task A_host_is_reached_directly_or_through_the_proxy(string host, int proxied)
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(Missing);
+        await using ScriptedServer proxy = await ScriptedServer.StartAsync(Missing);
+        using ClusterClient client = new(new ClusterClientOptions
+        {
+            Address = $"http://{host}:{new Uri(server.Url).Port}",
+            Defaults = name => name is "http_proxy" ? new(name, proxy.Url) : null,
+        });
+
+        Assert.Null(await client.GetVariableAsync("a"));
+        Assert.Equal(proxied, proxy.Requests.Length);
+    }
+
+    // Goal: a task of Nomad reaches the API through its socket.
+    [FactOn(Systems.Linux)]
+    public async Task A_Unix_socket_is_an_address()
+    {
+        using TemporaryFolder folder = new();
+        await using WebApplication web = WebApplication.CreateSlimBuilder().Build();
+        web.Urls.Add($"http://unix:{folder.Path}/api.sock");
+        web.Run(static context => context.Response.WriteAsync("""{"ModifyIndex":5}"""));
+        await web.StartAsync();
+        using ClusterClient client = new($"unix://{folder.Path}/api.sock");
+
+        Assert.Equal(5UL, (await client.GetVariableAsync("a"))!.ModifyIndex);
+    }
+
+    // Goal: an address of a host that drops packets does not keep the client from the next. Linux drops them at a full backlog.
+    [FactOn(Systems.Linux)]
+    public async Task A_silent_address_is_passed_over()
+    {
+        using TcpListener silent = new(IPAddress.Loopback, 0), working = new(IPAddress.Loopback, 0);
+        silent.Start(backlog: 0);
+        working.Start();
+        using Socket filling = await Dialer.OpenAsync(silent.LocalEndpoint, default);
+
+        using Socket found =
+            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).WaitAsync(Quick.SafetyNet);
+
+        Assert.Equal(working.LocalEndpoint, found.RemoteEndPoint);
+    }
+
+    // Goal: the client and the servers read each other's durations exactly, and no text makes the client throw.
+    [Property(Replay = "1,7", QuietOnSuccess = true, MaxTest = 1_000)]
+    public void Durations_are_those_of_the_servers(sbyte digits, byte power, string? noise)
+    {
+        TimeSpan span = new(digits * (long)Math.Pow(7, power % 17));
+        string written = Duration.FromTimeSpan(span).ToString();
+
+        Assert.Equal(span, GoDuration.Parse(written));
+        Assert.True(Duration.TryParse(GoDuration.Format(span), out Duration read, out _) && read == span);
+        Assert.Null(GoDuration.Parse($"{written}{noise}?"));
+    }
+}

@@ -1,0 +1,169 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Medallion.Threading;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Primitives;
+using RaftSim.Client;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Client;
+
+/// <summary>
+/// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/Nomad/run</c> has started them.
+/// </summary>
+public sealed class LiveClientTests : IDisposable
+{
+    // HTTP_ADDRESS=RAFT_ADDRESS=PROCESS_ID for each server.
+    private static readonly string? _nomad = Environment.GetEnvironmentVariable("TESTED_NOMAD");
+    private static readonly LockOptions _lasting = new() { Ttl = TimeSpan.FromHours(1) };
+
+    private readonly CancellationTokenSource _net = new(Quick.SafetyNet * 3);
+
+    public static TheoryData<string> Products => _nomad is null ? new Engines() : ["nomad"];
+
+    private CancellationToken Net => _net.Token;
+
+    public void Dispose() => _net.Dispose();
+
+    // Goal: every call works, and so do locks, watches and settings whose own server leads and is killed.
+    [Theory]
+    [MemberData(nameof(Products))]
+    public async Task All_calls_work_and_outlast_the_leader(string product)
+    {
+        await using ProcessCluster own = new(product);
+        await own.StartAsync(_nomad is null ? ProcessCluster.All : []);
+        string[][] servers = _nomad is null
+            ? [.. ProcessCluster.All.Select(one => new[] { own.UrlOf(one), own.AddressOf(one), $"{own[one].Id}" })]
+            : [.. _nomad.Split(',').Select(static one => one.Split('='))];
+        using ClusterClient client = Connect(servers);
+        await UntilAsync(async () => await client.GetHealthAsync(Net) is { IsHealthy: true, FailureTolerance: 1 });
+
+        await WithoutElectionAsync(_ => ChangeAutopilotAsync(client));
+        await WithoutElectionAsync(prefix => WriteAsync(client, prefix));
+        await CompeteAsync(client, "bare");
+        await client.PutVariableAsync("filled", Items("kept"), null, Net);
+        await CompeteAsync(client, "filled");
+        Assert.Equal(Items("kept"), (await client.GetVariableAsync("filled", Net))!.Items);
+
+        RaftPeer leader = Assert.Single((await client.GetRaftConfigurationAsync(false, Net)).Servers, static one => one.IsLeader);
+        await LoseFirstAsync([.. servers.OrderBy(server => server[1] != leader.Address)]);
+        await Record.ExceptionAsync(() => client.RemovePeerAsync(leader.Id, Net));
+        Assert.DoesNotContain((await client.GetRaftConfigurationAsync(false, Net)).Servers, one => one.Id == leader.Id);
+    }
+
+    private static Dictionary<string, string> Items(string value) => new() { ["Db__Host"] = value };
+
+    private static ClusterClient Connect(string[][] servers) => new(new ClusterClientOptions
+    {
+        Address = string.Join(',', servers.Select(static one => one[0])),
+        RetryTime = Quick.SafetyNet,
+    });
+
+    private static async Task RequireConflictAsync(Task write)
+    {
+        ClusterException refusal = await Assert.ThrowsAsync<ClusterException>(() => write);
+        _ = refusal.Kind is ClusterErrorKind.Conflict ? refusal : throw refusal;
+    }
+
+    // A leader that is lost during a check-and-set leaves its outcome unknown. The steps then begin again, with other paths.
+    private static async Task WithoutElectionAsync(Func<string, Task> steps, int round = 0)
+    {
+        try
+        {
+            await steps($"round{round}/");
+        }
+        catch (ClusterException e) when (e.Kind is ClusterErrorKind.OutcomeUnknown && round < 3)
+        {
+            await WithoutElectionAsync(steps, round + 1);
+        }
+    }
+
+    private async Task UntilAsync(Func<Task<bool>> holds)
+    {
+        using PeriodicTimer states = new(Quick.StateInterval);
+        while (!await holds())
+        {
+            await states.WaitForNextTickAsync(Net);
+        }
+    }
+
+    private async Task ChangeAutopilotAsync(ClusterClient client)
+    {
+        AutopilotConfiguration wanted = await client.GetAutopilotAsync(false, Net) with
+        {
+            CleanupDeadServers = false, MinQuorum = 2, LastContactThreshold = TimeSpan.FromSeconds(90.25),
+        };
+
+        Assert.True(await client.TrySetAutopilotAsync(wanted, Net));
+        Assert.False(await client.TrySetAutopilotAsync(wanted with { MinQuorum = 9 }, Net));
+        Assert.Equal(wanted, await client.GetAutopilotAsync(false, Net) with { ModifyIndex = wanted.ModifyIndex });
+        await client.SetAutopilotAsync(wanted with { MinQuorum = 1 }, Net);
+        Assert.Equal(1UL, (await client.GetAutopilotAsync(false, Net)).MinQuorum);
+    }
+
+    private async Task WriteAsync(ClusterClient client, string prefix)
+    {
+        string[] paths = [.. Enumerable.Range(100, 110).Select(number => prefix + number)];
+        Variable first = await client.PutVariableAsync(paths[0], Items("é\"<\n😀"), 0, Net);
+        Assert.Equal(Items("é\"<\n😀"), (await client.GetVariableAsync(paths[0], Net))!.Items);
+        await RequireConflictAsync(client.PutVariableAsync(paths[0], Items("late"), 0, Net));
+        await RequireConflictAsync(client.DeleteVariableAsync(paths[0], first.ModifyIndex + 1, Net));
+        await client.DeleteVariableAsync(paths[0], first.ModifyIndex, Net);
+        Assert.Null(await client.GetVariableAsync(paths[0], Net));
+
+        await Task.WhenAll(paths.Select(path => client.PutVariableAsync(path, Items("x"), null, Net)));
+        Assert.Equal(paths, await client.ListVariablesAsync(prefix, Net).Select(static one => one.Path).ToArrayAsync(Net));
+    }
+
+    private async Task CompeteAsync(ClusterClient client, string path)
+    {
+        await using ServiceProvider services = new ServiceCollection()
+            .AddClusterClient(options => (options.Address, options.RetryTime) = (client.Servers.Options.Address, Quick.SafetyNet))
+            .BuildServiceProvider();
+        IDistributedLock standard = services.GetRequiredService<IDistributedLockProvider>().CreateLock(path);
+        (int holders, ulong fence) = (0, 0);
+        await Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
+        {
+            await using VariableLock held = await client.LockAsync(path, _lasting, Net);
+            Assert.Equal(1, Interlocked.Increment(ref holders));
+            Assert.True(held.FencingNumber > Interlocked.Exchange(ref fence, held.FencingNumber));
+            await Assert.ThrowsAsync<TimeoutException>(
+                async () => await standard.AcquireAsync(TimeSpan.FromMilliseconds(5), Net));
+            Interlocked.Decrement(ref holders);
+        }));
+        await using IDistributedSynchronizationHandle? free = await standard.TryAcquireAsync(cancellationToken: Net);
+        Assert.NotNull(free);
+    }
+
+    private async Task LoseFirstAsync(string[][] servers)
+    {
+        using ClusterClient client = Connect(servers);
+        using ConfigurationManager settings = new();
+        settings.AddVariable(client, "filled");
+        Channel<string?> reloads = Channel.CreateUnbounded<string?>();
+        using IDisposable listener =
+            ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, () => reloads.Writer.TryWrite(settings["db:host"]));
+        Task<Variable?> watched = client.WatchVariableAsync("filled", Net).FirstAsync(static one => one is null, Net).AsTask();
+        VariableLock first = await client.LockAsync("job", new() { Ttl = TimeSpan.FromSeconds(40) }, Net);
+        Task<VariableLock> standby = client.LockAsync("job", _lasting, Net);
+        Assert.Equal("kept", settings["db:host"]);
+
+        using Process leader = Process.GetProcessById(int.Parse(servers[0][2], null));
+        leader.Kill();
+
+        await client.PutVariableAsync("filled", Items("after"), null, Net);
+        Assert.Equal("after", await reloads.Reader.ReadAsync(Net));
+        await client.DeleteVariableAsync("filled", null, Net);
+        Assert.Equal((null, null), (await reloads.Reader.ReadAsync(Net), await watched));
+
+        // The time that is left grows only with a renewal.
+        TimeSpan left = first.Claim.Left(1);
+        await UntilAsync(() => Task.FromResult(left < (left = first.Claim.Left(1)) || !first.IsHeld));
+        Assert.True(first.IsHeld && !standby.IsCompleted, first.LossReason);
+        await first.DisposeAsync();
+        await using VariableLock second = await standby;
+        Assert.True(second.FencingNumber > first.FencingNumber);
+    }
+}
