@@ -19,7 +19,7 @@ before(async () => {
 });
 
 for (const [name, look] of Object.entries(Looks)) {
-  for (const [file, verdict] of [["check-up.html", /^The cluster fails 1 of 7/], ["question.html", /^The cluster is lost/]]) {
+  for (const [file, verdict] of [["check-up.html", /^The cluster fails 1 of 8/], ["question.html", /^Lost/]]) {
     test(`${file} is shown without errors, requests or accessibility problems: ${name}`, () =>
       withPage(urlOf(file), look, async page => {
         assert.match(await page.locator(".verdict").first().textContent(), verdict);
@@ -34,3 +34,10 @@ test("A row leads to its story, and a name stays text", () => withPage(urlOf("ch
   assert.match(await page.locator(":target").textContent(), /a and b are killed/);
   assert.equal(await page.locator("img").count(), 0);
 }));
+
+test("The picture has a lane for each server, and shows when writes stop", () =>
+  withPage(urlOf("question.html"), Looks.light, async page => {
+    assert.deepEqual(await page.locator(".lanes b[title]").allTextContents(), ["writes", "health", "a", "b", Long]);
+    assert.match(await page.locator(".lanes .stop").first().getAttribute("title"), /^10s to 3m0s: stopped/);
+    assert.equal(await page.locator(".lanes div .off").count(), 2);
+  }));

@@ -78,8 +78,10 @@ class LiveCluster:
         return self.name_at(self.wait_for("/v1/status/leader"))
 
     def act(self, verb, name):
-        server = self.servers[name]
-        if verb in SIGNALS:
+        server = self.servers.get(name)
+        if verb in ("isolate", "heal"):
+            self._cut_off(server)
+        elif verb in SIGNALS:
             server.process.send_signal(SIGNALS[verb])
         elif verb == "wipe":
             server.process.wait()
@@ -91,11 +93,34 @@ class LiveCluster:
         else:
             self._start(server)
 
+    def _cut_off(self, server):
+        """Drops all packets between one server, or none, and the others. Each server's process has a group of its own."""
+        rules = ""
+        if server:
+            ports = f"{{ {server.raft}, {server.gossip} }}"
+            rules = f"""meta skgid != {server.raft} th dport {ports} meta mark set 1
+                meta skgid {server.raft} th sport != {server.http} th dport != {ports} meta mark set 1"""
+
+        # A packet that is dropped on its way out would be an error for its sender.
+        subprocess.run(["nft", "-f", "-"], text=True, check=True, input=f"""
+            add table ip cut
+            delete table ip cut
+            table ip cut {{
+              chain leaving {{ type filter hook output priority 0; {rules}
+              }}
+              chain arriving {{ type filter hook input priority 0; meta mark 1 drop
+              }}
+            }}\n""")
+
     def _start(self, server):
+        # As a service manager does, wait for a process that is about to end.
+        if server.process:
+            server.process.wait()
         command = self._nomad_command(server) if self.kind == "nomad" else self._raftsim_command(server)
         with open(self.folder / f"{server.name}.log", "ab") as log:
             server.process = subprocess.Popen(
-                command, cwd=self.folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                command, cwd=self.folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                group=server.raft if self.scenario.cuts() else None)
 
     def end(self):
         for server in self.servers.values():

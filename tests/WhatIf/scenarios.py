@@ -16,7 +16,10 @@ class Scenario:
     zones: str = ""
 
     def steps(self):
-        return [(int(second), verb, who) for second, verb, who in map(str.split, self.actions.split(","))]
+        return [(int(second), verb, "".join(who)) for second, verb, *who in map(str.split, self.actions.split(","))]
+
+    def cuts(self):
+        return "isolate" in self.actions
 
 
 LEAVE = {"leave_on_terminate": True}
@@ -43,6 +46,7 @@ SCENARIOS = {
     "kill-leader-back": Scenario(3, "0 kill L, 15 restart L", 45),
     "kill-one-after-another": Scenario(5, "0 kill F1, 60 kill F2, 120 kill L", 185),
     "kill-then-add": Scenario(3, "0 kill F1, 5 add n4, 30 kill L", 80),
+    "leader-cut-90": Scenario(3, "0 isolate L, 90 heal", 210),
     "min-quorum-3": Scenario(3, "0 kill F1", autopilot={"MinQuorum": 3}),
     "min-quorum-4-of-5": Scenario(5, "0 kill F1, 0 kill F2", 90, autopilot={"MinQuorum": 4}),
     "pause-follower": Scenario(3, "0 pause F1, 20 resume F1", 50),

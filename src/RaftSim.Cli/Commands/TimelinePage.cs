@@ -1,4 +1,5 @@
 using RaftSim.Simulation;
+using RaftSim.Simulation.Recording;
 
 namespace RaftSim.Cli.Commands;
 
@@ -54,7 +55,9 @@ internal sealed class TimelinePage : IDisposable
     public void Watch(SimWorld world) => world.Record = _record;
 
     /// <summary>Writes the page. A world that hangs has no result and cannot be shown, because it is still running.</summary>
-    public void Write(SimulationResult? result)
+    /// <param name="result">The result of the run.</param>
+    /// <param name="lead">HTML to show above the timeline.</param>
+    public void Write(SimulationResult? result, string lead = "")
     {
         if (result is null)
         {
@@ -65,7 +68,7 @@ internal sealed class TimelinePage : IDisposable
         }
 
         _record.Result = result;
-        _record.WriteHtml(_writer);
+        PageWriter.Write(_record, _writer, lead);
         if (_record.KeptFrom > Duration.Zero)
         {
             _terminal.Error.WriteLine(

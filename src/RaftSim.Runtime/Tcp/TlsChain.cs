@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-#if CLIENT
-namespace RaftSim.Client.Tls;
-#else
+#if !CLIENT
 namespace RaftSim.Runtime;
+#else
+namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>A certificate of a chain, with what the checks need of it.</summary>

@@ -2,10 +2,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
-#if CLIENT
-namespace RaftSim.Client.Tls;
-#else
+#if !CLIENT
 namespace RaftSim.Runtime;
+#else
+namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>

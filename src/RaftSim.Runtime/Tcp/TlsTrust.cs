@@ -1,9 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
 
-#if CLIENT
-namespace RaftSim.Client.Tls;
-#else
+#if !CLIENT
 namespace RaftSim.Runtime;
+#else
+namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>

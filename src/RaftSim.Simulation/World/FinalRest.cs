@@ -27,7 +27,7 @@ internal sealed class FinalRest(SimWorld world, SimScenario scenario)
         }
 
         // An expectation only looks at the cluster.
-        Duration acted = world.Now + scenario.Steps.Where(static step => step.Verb is not "expect")
+        Duration acted = world.Now + scenario.StartDelay + scenario.Steps.Where(static step => step.Verb is not "expect")
             .Select(static step => step.At).Append(scenario.DescribedAt).Max();
         Duration end = world.Now + scenario.Duration;
 

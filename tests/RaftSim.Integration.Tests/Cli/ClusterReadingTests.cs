@@ -40,7 +40,6 @@ public sealed class ClusterReadingTests
         Assert.Equal(
             [
                 "The leader is new, and may give votes sooner than the simulated one.",
-                "The servers that look healthy are up, although Nomad needs 35 to 60 s to notice that one has died.",
                 "All servers have the timing of n1, which reports only its own.",
                 "The network and the disks are fast, and the load is light.",
             ],
@@ -93,8 +92,8 @@ public sealed class ClusterReadingTests
     [InlineData("failed", 2, "40ms", true, "n4 has failed.")]
     [InlineData("left", 2, "40ms", true, "n4 has left or is unknown")]
     [InlineData(null, 2, "40ms", true, "n4 reports no version, and is assumed to run 1.11.3.")]
-    [InlineData("alive", 0, "0s", true, "n4 does not answer the leader, and is assumed to have failed.")]
-    [InlineData("alive", 2, "12s", true, "n4 does not answer the leader, and is assumed to have failed.")]
+    [InlineData("alive", 0, "0s", true, "n4 is unhealthy.")]
+    [InlineData("alive", 2, "12s", true, "n4 is unhealthy.")]
     [InlineData("alive", 2, "300ms", false, "n4 is assumed to recover")]
     public async Task An_unhealthy_server_is_down_unless_it_answers(
         string? status, int term, string contact, bool isDown, string said)
@@ -102,7 +101,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await FakeNomad.With(
             new FakeServer("n4") { Status = status, IsHealthy = false, LastTerm = term, LastContact = contact }).ReadAsync();
 
-        Assert.Equal(isDown, LinesOf(read).Contains("down n4", StringComparer.Ordinal));
+        Assert.Equal(isDown, LinesOf(read).Any(static line => line is "down n4" or "just-died n4"));
         HasLines(read, "version 1.11.3 n4");
         Assert.Contains(read.Found.Concat(read.Assumed), line => line.Contains(said, StringComparison.Ordinal));
     }

@@ -26,6 +26,9 @@ internal sealed record FakeServer(string Name)
 
     public string LastContact { get; init; } = "39.140016ms";
 
+    /// <summary>Whether its figures stand still, as those of a server that has just died do.</summary>
+    public bool IsFrozen { get; init; }
+
     public string Build { get; init; } = "1.11.3";
 
     public string Region { get; init; } = "global";
@@ -39,6 +42,8 @@ internal sealed record FakeServer(string Name)
 internal sealed record FakeNomad(params FakeServer[] Servers)
 {
     private static readonly DateTimeOffset _now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
+
+    private int _requests;
 
     /// <summary>The name of the leader; null for none.</summary>
     public string? Leader { get; init; } = "n2";
@@ -67,16 +72,24 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
     /// <summary>Serves the answers on a free port, and reads the cluster there.</summary>
     public async Task<WhatIfCluster> ReadAsync()
     {
-        await using WebApplication server = WebApplication.CreateSlimBuilder().Build();
+        await using WebApplication server = await ServeAsync();
+        return await ReadAsync(server.Urls.Single());
+    }
+
+    /// <summary>Serves the answers on a free port.</summary>
+    public async Task<WebApplication> ServeAsync()
+    {
+        WebApplication server = WebApplication.CreateSlimBuilder().Build();
         server.Urls.Add("http://127.0.0.1:0");
         server.Run(context =>
         {
+            _requests++;
             (context.Response.StatusCode, string body) = Answer(context.Request.Path, context.Request.Query.ContainsKey("stale"));
             context.Response.GetTypedHeaders().Date = _now;
             return context.Response.WriteAsync(body);
         });
         await server.StartAsync();
-        return await ReadAsync(server.Urls.Single());
+        return server;
     }
 
     private (int Status, string Body) Answer(string path, bool isStale) => path switch
@@ -111,6 +124,7 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
         health["SerfStatus"] = server.Status ?? "left";
         health["Healthy"] = server.IsHealthy;
         health["LastTerm"] = server.LastTerm;
+        health["LastIndex"] = server.IsFrozen ? 0 : _requests;
         health["LastContact"] = server.LastContact;
         health["StableSince"] = _now.AddSeconds(-server.StableSeconds);
         return health;

@@ -20,7 +20,9 @@ internal sealed class InProcess : IAsyncDisposable
             Out = Out,
             Error = Error,
             Folder = folder,
-            Time = Computes(args) ? new FakeTimeProvider(TimeProvider.System.GetUtcNow()) : RunningTime.Clock,
+            Time = Computes(args) && !args.Any(static arg => arg.Contains("-from", StringComparison.Ordinal))
+                ? new FakeTimeProvider(TimeProvider.System.GetUtcNow())
+                : RunningTime.Clock,
             CatchInterruption = () => _interruption.Token,
             Environment = environment ?? new Dictionary<string, string>(StringComparer.Ordinal),
         };

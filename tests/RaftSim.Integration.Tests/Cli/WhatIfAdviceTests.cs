@@ -44,8 +44,8 @@ public sealed class WhatIfAdviceTests : IDisposable
     {
         string text = await _shell.RunAsync("what-if --kill 2 --duration 20s --seeds 1..2");
         Assert.Matches(
-            @"(?s)^[^\n]+\nProduct: RaftSim\n\nThe cluster is lost in 2 of 2 runs[^\n]*\n\nThe most common outcome.*\n\nAdvice\n"
-                + @"  Run 2 more servers, 5 in all\.[^\n]*\n    The cluster survives in 2 of 2 runs[^\n]*\n"
+            @"(?s)^[^\n]+\nProduct: RaftSim\n\nLost\.\nThe cluster is lost in 2 of 2 runs[^\n]*\n\nThe most common.*\n\nAdvice\n"
+                + @"  Run 2 more servers, 5 in all\.\n    Cost: 2 more machines[^\n]*\n    Survives weakened[^\n]*\n"
                 + @"    [^\n]* --servers 5\n",
             text);
     }
@@ -63,6 +63,26 @@ public sealed class WhatIfAdviceTests : IDisposable
             " --more-servers 4", (string?)Assert.Single(advice["Remedies"]!.AsArray())!["Command"], StringComparison.Ordinal);
     }
 
+    // Goal: a remedy that passes the asked seeds is still left out if it needs luck or exact timing, makes the number of voters
+    // even, or only adds to another one.
+    [Theory]
+    [InlineData(
+        "timing leave_on_terminate=true;for 60s;at 1s add 3;at 4s stop s0;at 6s stop s1;at 15s stop s2;leads s2;"
+            + "autopilot ServerStabilizationTime=30s",
+        "--server-stabilization-time 1s")]
+    [InlineData("servers 2;for 9s;at 1s kill s0", "--more-servers 2")]
+    [InlineData("servers 5;for 40s;at 1s kill s0 s1;at 26s kill s2", "--one-at-a-time --spacing 2m0s")]
+    public async Task A_poor_remedy_is_left_out(string question, string poor)
+    {
+        await _shell.WriteAsync($"product nomad;{question}");
+        Assert.True((bool)(await _shell.JsonAsync($"what-if q.txt --seeds 1..3 {poor}"))["Survives"]!);
+
+        JsonArray remedies = (await _shell.JsonAsync("what-if q.txt --seeds 1..3"))["Advice"]!["Remedies"]!.AsArray();
+
+        Assert.NotEmpty(remedies);
+        Assert.DoesNotContain(poor.Split(" --")[0], remedies.ToJsonString(), StringComparison.Ordinal);
+    }
+
     // Goal: the loss of everything is not avoided by servers that the question does not name, or by splitting a crash.
     [Theory]
     [InlineData("crash s0 s1 s2")]
@@ -71,7 +91,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     {
         await _shell.WriteAsync($"for 5s;at 1s {failure}");
         string advice = (await _shell.RunAsync("what-if q.txt --seed 1")).Split("\nAdvice\n")[1];
-        Assert.StartsWith("  None of these works in every run, alone or in pairs: ", advice, StringComparison.Ordinal);
+        Assert.StartsWith("  None of these works with a margin, alone or in pairs: ", advice, StringComparison.Ordinal);
         Assert.Contains("raftsim storage recover", advice, StringComparison.Ordinal);
     }
 

@@ -17,15 +17,46 @@ public sealed class WhatIfCheckUpTests : IDisposable
     [Fact]
     public async Task A_sound_cluster_passes_and_each_row_can_be_repeated()
     {
-        JsonNode checkUp = await _shell.JsonAsync("what-if --check-up --product nomad --duration 20s --seeds 1..2");
+        JsonNode checkUp = await _shell.JsonAsync("what-if --check-up --product nomad --duration 20s --seeds 1..2 --no-advice");
         Assert.True((bool)checkUp["Passed"]!);
         Assert.Equal(
-            "leader passed, tolerance passed, one-more expected, zone skipped, rolling-reboot passed, replace-all passed",
+            "leader passed, tolerance passed, one-more expected, zone skipped, rolling-reboot passed, replace-all passed, "
+                + "partition passed",
             ResultsOf(checkUp));
         foreach (JsonNode? check in checkUp["Checks"]!.AsArray().Where(static check => check!["Answer"] is not null))
         {
-            JsonNode again = await _shell.JsonAsync($"{check!["Command"]} --no-advice");
+            JsonNode again = await _shell.JsonAsync($"{check!["Command"]}");
             Assert.Equal(check["Answer"]!["Usual"]!["Lines"]!.ToJsonString(), again["Usual"]!["Lines"]!.ToJsonString());
+        }
+    }
+
+    // Goal: each wait of the runbook is enough for its plan under other seeds, and a third of the needed time is not.
+    [Fact]
+    public async Task The_waits_of_the_runbook_hold_and_are_needed()
+    {
+        const string Cluster = "--product nomad --servers 4 --server-stabilization-time 40s";
+        (int Start, string Lines)[] plans =
+        [
+            (90, "at 1s stop s0;at 90s restart s0;expect voters 4"), (1, "at 1s add 1;expect vote new"),
+            (1, "at 1s stop s0;expect removed s0"), (1, "at 1s crash s0;at END crash s1"),
+        ];
+
+        JsonNode checkUp = await _shell.JsonAsync($"what-if --check-up {Cluster} --seed 1");
+
+        Assert.StartsWith(
+            "4 voters tolerate no", (string?)Assert.Single(checkUp["Warnings"]!.AsArray()), StringComparison.Ordinal);
+        foreach ((int place, (int start, string lines)) in plans.Index())
+        {
+            JsonNode wait = checkUp["Runbook"]![place]!;
+            Assert.True(await SurvivesAsync(Duration.Parse((string)wait["Wait"]!), exit: 0));
+            Assert.Equal(place < 3, await SurvivesAsync(Duration.Parse((string)wait["Needed"]!) / 3, exit: place < 3 ? 1 : 0));
+
+            async Task<bool> SurvivesAsync(Duration pause, int exit)
+            {
+                await _shell.WriteAsync(
+                    $"for END;{lines}".Replace("END", $"{Duration.Seconds(start) + pause}", StringComparison.Ordinal));
+                return (bool)(await _shell.JsonAsync($"what-if q.txt {Cluster} --seeds 1..10 --no-advice", exit))["Survives"]!;
+            }
         }
     }
 
@@ -49,7 +80,8 @@ public sealed class WhatIfCheckUpTests : IDisposable
     // Goal: a cluster without tolerance fails, also where it would come back after an outage.
     [Fact]
     public async Task A_single_server_fails() => Assert.Equal(
-        "leader failed, tolerance skipped, one-more expected, zone skipped, rolling-reboot failed, replace-all failed",
+        "leader failed, tolerance skipped, one-more expected, zone skipped, rolling-reboot failed, replace-all failed, "
+            + "partition skipped",
         ResultsOf(await _shell.JsonAsync("what-if --check-up --servers 1 --seed 1 --no-advice", exit: 1)));
 
     // Goal: a table that is wider than the terminal wraps, and keeps every result.
@@ -70,9 +102,10 @@ public sealed class WhatIfCheckUpTests : IDisposable
         await using WebApplication api =
             OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet), "127.0.0.1:0");
         await api.StartAsync();
-        string text = await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt");
+        string text =
+            await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt --no-advice");
         Assert.StartsWith("Found\n  ", text, StringComparison.Ordinal);
-        Assert.Equal(TableOf(text), TableOf(await _shell.RunAsync("what-if q.txt --check-up --seed 1")));
+        Assert.Equal(TableOf(text), TableOf(await _shell.RunAsync("what-if q.txt --check-up --seed 1 --no-advice")));
 
         static string TableOf(string text) => text.Split("The cluster passes")[1].Split("The story of each row")[0];
     }

@@ -21,7 +21,7 @@ public sealed class LiveClientTests : IDisposable
 
     private readonly CancellationTokenSource _net = new(Quick.SafetyNet * 3);
 
-    public static TheoryData<string> Products => _nomad is null ? new Engines() : ["nomad"];
+    public static TheoryData<string> Products => _nomad is null ? new Engines() : new TheoryData<string>("nomad");
 
     private CancellationToken Net => _net.Token;
 

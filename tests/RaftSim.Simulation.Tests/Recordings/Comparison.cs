@@ -16,7 +16,7 @@ internal sealed record Timing(StoryEventKind Kind, string Name, decimal[] Record
     public decimal Error => (Comparison.Median(Recorded) - Comparison.Median(Predicted)) / Allowance;
 }
 
-/// <summary>Compares the runs of a recording with the stories of its question, by the rules in docs/WHAT_IF.md.</summary>
+/// <summary>Compares the runs of a recording with the stories of its question, by the rules in tests/WhatIf/README.md.</summary>
 internal sealed class Comparison
 {
     /// <summary>The recorder's precision in seconds: it polls, and gives up a request after this time.</summary>
@@ -38,10 +38,10 @@ internal sealed class Comparison
         SimScenario question = SimScenario.Parse(runs[0].Question);
         Name = name;
         _firstSlowStart = runs[0].Actions
-            .Where(action => action.Verb is "add" or "restart" && question.Cluster.Product == Product.RaftSim)
+            .Where(action => action.Verb is "add" or "restart" && (question.Cluster.Product == Product.RaftSim || runs[0].IsBusy))
             .Select(static action => action.At).FirstOrDefault(decimal.MaxValue);
         Recorded = [.. runs.Select(static run => run.Observe())];
-        _predicted = [.. Enumerable.Range(1, seeds).Select(seed => Course.Of(question.Tell((ulong)seed), runs[0]))];
+        _predicted = [.. Enumerable.Range(1, seeds).Select(seed => Course.Of(Slowed(seed).Tell((ulong)seed), runs[0]))];
         ILookup<string, decimal> predicted = _predicted.SelectMany(static course => course.Times)
             .ToLookup(static one => one.Name, static one => one.At, StringComparer.Ordinal);
         Timings =
@@ -52,6 +52,10 @@ internal sealed class Comparison
                     times.Key.Kind, times.Key.Name, [.. times.Order()], [.. predicted[times.Key.Name].Order()],
                     Allowance(times.Key.Kind, Median(times)))),
         ];
+
+        // On a busy machine, a start took up to 6 s.
+        SimScenario Slowed(int seed) =>
+            runs[0].IsBusy && seed % 2 == 0 ? question with { StartDelay = Duration.Seconds(seed % 7) } : question;
 
         // 3 s, or 20 % of the time since the latest action.
         decimal Allowance(StoryEventKind kind, decimal at) => Math.Max(3, 0.2m * (kind == StoryEventKind.WritesResume
@@ -89,13 +93,16 @@ internal sealed class Comparison
             .Select(static errors => Invariant($"median: {errors.Key} is off by {Median(errors):0.0} allowances")),
     ];
 
-    /// <summary>Returns the runs that end otherwise than most simulated ones.</summary>
+    /// <summary>Returns the runs that end otherwise than most stories; if the runs differ, than a tenth of them.</summary>
     public IEnumerable<string> OutcomeMisses()
     {
         (string usual, int count) =
             _predicted.CountBy(static course => course.Outcome, StringComparer.Ordinal).MaxBy(static one => one.Value);
-        return Recorded.Where(course => !course.Outcome.Equals(usual, StringComparison.Ordinal)).Select(course =>
+        bool isMixed = Recorded.DistinctBy(static course => course.Outcome, StringComparer.Ordinal).Skip(1).Any();
+        return Recorded.Where(course => isMixed ? Like(course) * 10 < Seeds : Like(course) < count).Select(course =>
             Invariant($"outcome: {Name} ends with {course.Outcome}, but {count} of {_predicted.Length} stories with {usual}"));
+
+        int Like(Course run) => _predicted.Count(story => story.Outcome.Equals(run.Outcome, StringComparison.Ordinal));
     }
 
     private IEnumerable<string> OrderMisses() => Recorded

@@ -53,7 +53,8 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
         // A running server is unhealthy for a moment whenever a machine is 200 ms late, so only the health of one that was
         // taken down is compared.
         bool isDown = run.Actions.Where(action => action.At <= at && action.Server.Equals(server, StringComparison.Ordinal))
-            .LastOrDefault(static action => action.Verb is not ("wipe" or "remove")).Verb is "kill" or "stop" or "pause";
+            .LastOrDefault(static action => action.Verb is not ("wipe" or "remove")).Verb
+            is "kill" or "stop" or "pause" or "isolate" or "partition";
         bool counts = kind switch
         {
             StoryEventKind.NewLeader or StoryEventKind.Promoted or StoryEventKind.Admitted or StoryEventKind.Removed => true,

@@ -28,12 +28,16 @@ internal sealed partial class RecordedRun
             .. lines[1..].Select(static line => line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries))
                 .Select(static words => (decimal.Parse(words[0], CultureInfo.InvariantCulture), words[1], words[2].Trim())),
         ];
+        IsBusy = title.Groups["load"].Success && Number(title, "load") > 20;
         Actions =
         [
-            .. _lines.Where(static line => line.Source is "action")
-                .Select(static line => (Math.Round(line.At), line.Text.Split(' ')[0], line.Text.Split(' ')[1])),
+            .. Steps.SelectMany(step =>
+                (step.Words is ["heal"] ? Founders : step.Words[1..]).Select(server => (step.At, step.Words[0], server))),
         ];
     }
+
+    /// <summary>Whether the machine was so busy that servers took seconds to start.</summary>
+    public bool IsBusy { get; }
 
     /// <summary>What was done to the servers, in whole seconds.</summary>
     public IReadOnlyList<(decimal At, string Verb, string Server)> Actions { get; }
@@ -44,8 +48,11 @@ internal sealed partial class RecordedRun
         [
             .. _cluster, $"leads {_leader}", .. FirstNonVoters.Select(static server => $"waiting {server}"),
             FormattableString.Invariant($"for {Start + _length}s"),
-            .. Actions.Where(static action => action.Verb is not "resume").Select(LineOf),
+            .. Steps.Where(static step => step.Words[0] is not "resume").Select(LineOf),
         ]);
+
+    private IEnumerable<(decimal At, string[] Words)> Steps => _lines.Where(static line => line.Source is "action")
+        .Select(static line => (Math.Round(line.At), line.Text.Split(' ')));
 
     private string[] Founders => _cluster.Single(static line => line.StartsWith("servers ", StringComparison.Ordinal))
         .Split(' ')[1..];
@@ -114,19 +121,19 @@ internal sealed partial class RecordedRun
         }
     }
 
-    private string LineOf((decimal At, string Verb, string Server) action)
+    private string LineOf((decimal At, string[] Words) step)
     {
-        string what = action.Verb switch
+        string what = step.Words switch
         {
-            "add" => "add 1",
-            "remove" => $"remove leader {action.Server}",
-            "pause" => FormattableString.Invariant($"pause {action.Server} {ResumedAt() - action.At}s"),
-            _ => $"{action.Verb} {action.Server}",
+            ["add", .. var added] => $"add {added.Length}",
+            ["remove", string gone] => $"remove leader {gone}",
+            ["pause", string paused] => FormattableString.Invariant($"pause {paused} {ResumedAt(paused) - step.At}s"),
+            _ => string.Join(' ', step.Words),
         };
-        return FormattableString.Invariant($"at {Start + action.At}s {what}");
+        return FormattableString.Invariant($"at {Start + step.At}s {what}");
 
-        decimal ResumedAt() => Actions.First(
-            later => later.At > action.At && later.Server.Equals(action.Server, StringComparison.Ordinal)).At;
+        decimal ResumedAt(string server) =>
+            Actions.First(later => later.At > step.At && later.Server.Equals(server, StringComparison.Ordinal)).At;
     }
 
     private static string[] List(string text, string name) => $" {text}".Split($" {name}=[") is [_, string rest]
@@ -137,8 +144,9 @@ internal sealed partial class RecordedRun
         decimal.Parse(match.Groups[name].Value, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(
-        @"^run: leader (?<leader>\w+), watched for (?<length>\d+) s, longest time without a write (?<wait>[\d.]+) s",
-        RegexOptions.None, 10_000)]
+        @"^run: leader (?<leader>\w+), watched for (?<length>\d+) s, longest time without a write (?<wait>[\d.]+) s"
+            + @"(, load (?<load>[\d.]+))?",
+        RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex Title();
 
     [GeneratedRegex(@"^\d+ tolerance=(?<tolerance>\d+)", RegexOptions.None, 10_000)]

@@ -7,10 +7,10 @@ namespace RaftSim.Simulation.Tests.Recordings;
 public sealed class RecordingTests
 {
     private const string Stored = "../WhatIf/recordings";
-    private const string Page = "../../docs/WHAT_IF.md";
+    private const string Page = "../WhatIf/README.md";
 
     // Goal: for every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
-    // the manual's table has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.
+    // their README has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.
     [Theory]
     [InlineData("nomad", 200)]
     [InlineData("builtin", 40)]

@@ -4,12 +4,13 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>What helps when a cluster is lost or an expectation fails.</summary>
-/// <param name="Working">Each remedy that works in all runs, as a sentence, with its outcome.</param>
+/// <param name="Working">Each remedy that works in all runs, as a sentence, with its cost and outcome.</param>
 /// <param name="Tried">The kinds of remedies that were run.</param>
 /// <param name="LastResort">What remains if none works.</param>
 /// <param name="IsPartial">Whether the search was interrupted.</param>
 internal sealed record Advice(
-    IReadOnlyList<(string Text, WhatIfOutcome Outcome)> Working, IReadOnlyList<string> Tried, string LastResort, bool IsPartial)
+    IReadOnlyList<(string Text, string Cost, WhatIfOutcome Outcome)> Working, IReadOnlyList<string> Tried, string LastResort,
+    bool IsPartial)
 {
     /// <summary>The sentences after the remedies that work.</summary>
     public IReadOnlyList<string> Notes => this switch
@@ -17,8 +18,8 @@ internal sealed record Advice(
         { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
         { Working.Count: 0, Tried.Count: 0 } => ["None of the usual remedies applies to this question.", LastResort],
         { Working.Count: 0 } =>
-            [$"None of these works in every run, alone or in pairs: {StoryText.Join([.. Tried])}.", LastResort],
-        _ => [],
+            [$"None of these works with a margin, alone or in pairs: {StoryText.Join([.. Tried])}.", LastResort],
+        _ => [$"Each also holds if servers take up to {Adversity.StartMax} to start, and steps come somewhat early or late."],
     };
 
     /// <summary>Returns what an operator can do if no remedy works.</summary>

@@ -17,6 +17,10 @@ internal sealed record AskedQuestion(WhatIfArguments Arguments, string Title, Si
     /// <summary>The number of servers at the start.</summary>
     public int Founders => Scenario.ServerCount - Scenario.Cluster.Added;
 
+    /// <summary>Those of them that are up and may vote.</summary>
+    public int[] Living =>
+        [.. Enumerable.Range(0, Founders).Where(server => Scenario.Cluster.At(server) is { IsDead: false, Votes: true })];
+
     /// <summary>The zones of these servers, sorted by name.</summary>
     public string[] Zones =>
         [.. Scenario.Cluster.ZonesOf(Founders).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];

@@ -1,3 +1,5 @@
+using RaftSim.Simulation.Stories;
+
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>One question of a check-up.</summary>
@@ -36,6 +38,16 @@ internal sealed record Check(string Name, string Title)
         { Survives: false, Answer: var all } => $"lost in {all.Count - all.SurvivorCount} of {all.Count} runs",
         { Passes: false, Answer: var all } => $"survives, after an outage in {all.BrokenCount} of {all.Count} runs",
         { Answer: var all } => $"survives in {all.Count} of {all.Count} runs",
+    };
+
+    /// <summary>The verdict with its grade, for the table.</summary>
+    public string Graded => Outcome switch
+    {
+        { Passes: true, Answer.Grade: { Level: GradeLevel.Weakened, After: var left } } =>
+            $"weakened: {left.Voters} {(left.Voters == 1 ? "voter" : "voters")}, tolerance {left.Tolerance}",
+        { Passes: true, Answer.Grade.Level: GradeLevel.Outage } => "survives with an outage",
+        { Passes: true } => "unharmed",
+        _ => Verdict,
     };
 
     /// <summary>How long writes stop, from the best run to the worst.</summary>

@@ -13,6 +13,25 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
     /// <summary>The titles of the table's columns.</summary>
     public static string[] Titles => ["Question", "Result", "Verdict", "Writes stop"];
 
+    /// <summary>The runbook; empty if it was not searched for.</summary>
+    public IReadOnlyList<RunbookWait> Waits { get; init; } = [];
+
+    /// <summary>Lines about settings that buy nothing, or are dangerous.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>What follows the table, under headings.</summary>
+    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists => new (string, IReadOnlyList<string>)[]
+    {
+        ("Uncertain", [.. Checks.Where(static one => one.Outcome?.Caveat is not null)
+            .Select(static one => $"{one.Title}: {one.Outcome!.Caveat}")]),
+        ("Warnings", Warnings),
+        ($"Runbook, for servers that start within {Adversity.StartMax}", [.. Waits.Select(static wait => wait.Text)]),
+    }.Where(static list => list.Item2.Count > 0);
+
+    /// <summary>The waits with which the table's rolling plans have run.</summary>
+    public string Pace => $"The rolling plans wait {RollingPlan.TimeToRemove(Cluster.Scenario.Cluster)} after each stop, and "
+        + $"{RollingPlan.TimeToPromote(Cluster.Scenario.Cluster)} after each start.";
+
     /// <summary>The number of runs of each question.</summary>
     public int Runs => SeedList.Of(Cluster.Arguments).Length;
 
@@ -38,28 +57,33 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} questions.",
     };
 
-    /// <summary>Runs the questions, and then the remedies for those that fail.</summary>
+    /// <summary>Runs the questions, the remedies for those that fail, and the search for a runbook.</summary>
     public static CheckUp Run(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
-        if (runs.Run(cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
+        if (runs.Run(_ => cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
         {
             throw new UsageException("interrupted before the first question");
         }
 
-        int tolerance = idle.Lines[^1].FailureTolerance;
-        Check[] checks = [.. Plan(cluster, tolerance)];
+        int tolerance = Math.Min(idle.Lines[^1].FailureTolerance, idle.After.Tolerance);
+        Check[] checks = [.. Plan(cluster, tolerance, idle.Voters.Count)];
 
         // Every question is parsed before the first one runs, so that an error comes at once.
         AskedQuestion?[] questions = Array.ConvertAll(checks, check => check.Arguments is { } asked ? subject.Ask(asked) : null);
         checks = [.. checks.Zip(questions, (check, question) =>
-            question is null ? check : check with { Outcome = WhatIfOutcome.Of(question, runs, check.Title) })];
+            question is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, question, runs, check.Title) })];
         checks = Array.ConvertAll(checks, check =>
             check.Result is Check.Failed ? check with { Outcome = check.Outcome!.Advised(subject, runs) } : check);
-        return new(cluster, tolerance, checks, runs.IsInterrupted);
+        RunbookWait[] waits = cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runs).Search();
+        return new(cluster, tolerance, checks, runs.IsInterrupted)
+        {
+            Waits = waits,
+            Warnings = [.. SettingWarnings.Of(cluster, idle.Voters.Count)],
+        };
     }
 
-    private static IEnumerable<Check> Plan(AskedQuestion cluster, int tolerance)
+    private static IEnumerable<Check> Plan(AskedQuestion cluster, int tolerance, int voters)
     {
         WhatIfArguments plain = cluster.Arguments;
         yield return Kill("leader", "The leader dies", ScenarioWho.Leader);
@@ -77,6 +101,13 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
 
         yield return Roll("rolling-reboot", "Rolling reboot", RollingPlan.Reboot);
         yield return Roll("replace-all", "Replace all servers", RollingPlan.Replace);
+        yield return voters < 2
+            ? new("partition", "A partition") { Reason = "there is only one voter" }
+            : new("partition", $"A partition cuts off {voters / 2} of {voters} voters")
+            {
+                Arguments = plain.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
+                MayBeLost = voters / 2 > tolerance,
+            };
 
         Check Roll(string name, string title, string how) =>
             new(name, title) { Arguments = plain.With(WhatIfOptions.Rolling, how) };

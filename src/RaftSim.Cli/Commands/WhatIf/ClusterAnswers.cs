@@ -19,6 +19,9 @@ internal sealed record ClusterAnswers
     /// <summary>The health report, if there is one.</summary>
     public ClusterHealth? Health { get; init; }
 
+    /// <summary>What several health reports have shown.</summary>
+    public required SignsOfLife Signs { get; init; }
+
     /// <summary>The time of the health report, by the clock of the asked server.</summary>
     public DateTimeOffset? Date { get; init; }
 
@@ -36,6 +39,17 @@ internal sealed record ClusterAnswers
     {
         await client.ChooseServerAsync(cancellation);
         ApiReply raft = await PeekAsync(RaftConfiguration.Path);
+        SignsOfLife signs = SignsOfLife.None;
+        if (raft.Status is not 500)
+        {
+            signs = await SignsOfLife.AwaitAsync(async pause =>
+            {
+                await Task.Delay(pause, client.Servers.Options.Time, cancellation);
+                return (await PeekAsync(ClusterHealth.Path)).TryRead(ClusterHealth.Read);
+            });
+            raft = await PeekAsync(RaftConfiguration.Path);
+        }
+
         bool isStale = raft.Status is 500;
         string query = isStale ? "?stale" : "";
         ApiReply? report = isStale ? null : await PeekAsync(ClusterHealth.Path);
@@ -50,6 +64,7 @@ internal sealed record ClusterAnswers
             Members = MemberList.Read(Require(await PeekAsync(MemberList.Path))).Members,
             Settings = JsonFields.Whole(Require(await PeekAsync(AutopilotConfiguration.Path + query))),
             Health = health,
+            Signs = signs,
             Date = report?.Headers?.Date,
             Self = self.TryRead(JsonFields.Whole) ?? JsonFields.None,
             SelfStatus = self.Status,

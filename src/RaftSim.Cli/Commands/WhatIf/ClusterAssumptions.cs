@@ -28,10 +28,6 @@ internal static class ClusterAssumptions
             report.Leader is not null && report.Answers.Health?.Servers is null or [],
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
         yield return About(
-            report.Servers.Where(static server => server.IsSilent),
-            "does not answer the leader, and is assumed to have failed. The real autopilot may remove it up to a minute later.",
-            "do not answer the leader, and are assumed to have failed. The real autopilot may remove them up to a minute later.");
-        yield return About(
             up.Where(static server => server.IsUnhealthy),
             "is assumed to recover: the cause of its bad health is not simulated.",
             "are assumed to recover: the cause of their bad health is not simulated.");
@@ -47,9 +43,6 @@ internal static class ClusterAssumptions
         yield return If(
             waiting.Length > 0 && report.Leader?.HealthyFor < report.Autopilot.ServerStabilizationTime,
             "The leader is new, and may give votes sooner than the simulated one.");
-        yield return If(
-            report.Product != Product.RaftSim,
-            "The servers that look healthy are up, although Nomad needs 35 to 60 s to notice that one has died.");
     }
 
     // Zones and upgrades are the reasons for which autopilot holds back a vote.

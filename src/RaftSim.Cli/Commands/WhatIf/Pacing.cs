@@ -19,7 +19,7 @@ internal static class Pacing
         Duration now = Duration.Zero;
 
         // A server that is down or has no vote yet is the result of a previous action.
-        bool isInFlux = question.Scenario.Cluster.Servers.Any(static server => server.IsDown || server.Waiting is not null);
+        bool isInFlux = question.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.Waiting is not null);
         Duration? previous = isInFlux ? WhatIfSubject.Start : null;
         foreach (Moment moment in isSplit ? Split(question, moments) : moments)
         {
@@ -38,7 +38,7 @@ internal static class Pacing
     public static AskedQuestion RemoveDeadFirst(AskedQuestion question)
     {
         List<TimedLine> lines = [];
-        bool mayBeDown = question.Scenario.Cluster.Servers.Any(static server => server.IsDown);
+        bool mayBeDown = question.Scenario.Cluster.Servers.Any(static server => server.IsDead);
         foreach (Moment moment in MomentsOf(question))
         {
             if (moment.HasOutage && mayBeDown)

@@ -11,6 +11,9 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <param name="question">The question that went wrong.</param>
 internal sealed class Remedies(AskedQuestion question)
 {
+    /// <summary>In a cost, the place of the time that a remedy adds.</summary>
+    public const string Time = "{time}";
+
     // Longer runs would keep the user waiting for advice that no operator follows.
     private static readonly Duration _spacingMax = Duration.Seconds(1800);
 
@@ -21,6 +24,10 @@ internal sealed class Remedies(AskedQuestion question)
     public IEnumerable<RemedyKind> Kinds => ((RemedyKind[])[.. OfProcedure(), .. OfCluster(), .. OfAutopilot(), .. OfTiming()])
         .Where(static kind => kind.Variants.Length > 0);
 
+    // The servers that could vote. The community edition of Nomad has no read replicas.
+    private int Electors => Enumerable.Range(0, question.Founders)
+        .Count(server => question.Product == Product.Nomad || !_cluster.At(server).IsReplica);
+
     private bool HasSlowness => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
 
     private IEnumerable<RemedyKind> OfProcedure()
@@ -30,10 +37,10 @@ internal sealed class Remedies(AskedQuestion question)
         Duration[] times = [usual, usual * 2, usual * 4];
         times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
         yield return Kind("more time between the steps", times, static time => new(
-            $"wait at least {time} before each step that takes servers out",
+            $"wait at least {time} before each step that takes servers out", Time,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
         yield return Kind("one server at a time", times, static time => new(
-            $"take the servers out one at a time, and wait {time} before each",
+            $"take the servers out one at a time, and wait {time} before each", Time,
             arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
 
         // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
@@ -42,6 +49,7 @@ internal sealed class Remedies(AskedQuestion question)
             : "'nomad server force-leave' and then 'nomad operator raft remove-peer'";
         yield return new("removing dead servers first", [new(
             $"remove dead servers before the next one goes down, with {commands}",
+            "an operator must act in time, and a removed server must join again",
             static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
     }
 
@@ -49,16 +57,22 @@ internal sealed class Remedies(AskedQuestion question)
     {
         int before = int.Parse(question.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
         bool isDescribed = question.Arguments.Question is not null || question.Arguments.ValueOf(WhatIfOptions.From) is not null;
-        string where = question.Zones.Length is > 0 and < Enlargement.ZonesMin ? $", in {Enlargement.ZonesMin} zones" : "";
-        yield return Kind("more servers", IsAboutAllServers() ? [] : (int[])[2, 4], more => new(
-            $"run {more} more servers, {question.Founders + more} in all{where}",
-            arguments => isDescribed || before > 0 || where.Length > 0
+        bool addsZones = question.Zones.Length is > 0 and < Enlargement.ZonesMin;
+
+        // An even number of voters tolerates no more failures than one less.
+        int[] counts = Electors % 2 == 0 ? [1, 3] : [2, 4];
+        yield return Kind("more servers", IsAboutAllServers() ? [] : counts, more => new(
+            $"run {more} more {(more == 1 ? "server" : "servers")}, {question.Founders + more} in all"
+                + (addsZones ? $", in {Math.Min(Enlargement.ZonesMin, question.Zones.Length + more)} zones" : ""),
+            $"{more} more {(more == 1 ? "machine" : "machines")}, to which every write is sent",
+            arguments => isDescribed || before > 0 || addsZones
                 ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
                 : arguments.With(WhatIfOptions.Servers, $"{question.Founders + more}")));
         if (_cluster.Zones == 2)
         {
             yield return new("a third zone", [new(
-                "spread the servers over 3 zones", static arguments => arguments.With(WhatIfOptions.Zones, "3"))]);
+                "spread the servers over 3 zones", "a third site",
+                static arguments => arguments.With(WhatIfOptions.Zones, "3"))]);
         }
     }
 
@@ -69,7 +83,7 @@ internal sealed class Remedies(AskedQuestion question)
         Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
         Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
         yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
-        yield return Setting(nameof(_config.MinQuorum), ((ulong[])[3, (ulong)question.Founders, 0]).Distinct()
+        yield return Setting(nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(Electors - 1 + (Electors % 2)), 0]).Distinct()
             .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)question.Founders));
         yield return Setting(
             nameof(_config.LastContactThreshold), contacts.Where(time => HasSlowness && time > _config.LastContactThreshold));
@@ -129,15 +143,37 @@ internal sealed class Remedies(AskedQuestion question)
 
     private static string Flag(bool value) => value ? "true" : "false";
 
-    private static RemedyKind Setting<T>(string name, IEnumerable<T> values)
+    private RemedyKind Setting<T>(string name, IEnumerable<T> values)
     {
         Option option = AutopilotConfigCommands.Options
             .Single(setting => string.Equals(setting.Name, name, StringComparison.Ordinal)).Option;
-        return Kind(name, values, value => new($"set {name} to {value}", arguments => arguments.With(option, $"{value}")));
+        return Kind(name, values, value => new(
+            $"set {name} to {value}", CostOf(name, value), arguments => arguments.With(option, $"{value}")));
     }
 
-    private static RemedyKind Timing<T>(string name, IEnumerable<T> values) => Kind(name, values, value => new(
-        $"set {name} to {value} on every server", arguments => arguments.WithTiming(name, $"{value}")));
+    private RemedyKind Timing<T>(string name, IEnumerable<T> values) => Kind(name, values, value => new(
+        $"set {name} to {value} on every server", $"every server must restart, and {CostOf(name, value)}",
+        arguments => arguments.WithTiming(name, $"{value}")));
+
+    private string CostOf(string setting, object? value) => (setting, value) switch
+    {
+        (nameof(_config.CleanupDeadServers), "true") => "a server that is away for long loses its vote",
+        (nameof(_config.CleanupDeadServers), _) => "dead servers count as voters until an operator removes them",
+        (nameof(_config.MinQuorum), ulong quorum) when quorum > _config.MinQuorum => "a dead voter may stay until it is replaced",
+        (nameof(_config.MinQuorum), _) => "autopilot may shrink the cluster further",
+        (nameof(_config.ServerStabilizationTime), Duration time) =>
+            time < _config.ServerStabilizationTime ? "an unstable server may get a vote" : "new servers vote later",
+        (nameof(_config.EnableRedundancyZones), "true") => "only one server of each zone votes",
+        (nameof(_config.EnableRedundancyZones), _) => "one zone may hold most votes",
+        (nameof(_config.DisableUpgradeMigration), "true") => "old and new versions vote together",
+        (nameof(_config.DisableUpgradeMigration), _) => "servers of a new version vote only when there are enough of them",
+        (nameof(_config.LastContactThreshold) or nameof(_config.MaxTrailingLogs), _) => "a slow server counts as healthy",
+        ("leave_on_terminate", "true") => "from then on each restart takes a server's vote for a while",
+        ("leave_on_terminate", _) => "a stopped server counts as a voter for about a minute",
+        _ when (value as int?) < _cluster.Timing.RaftMultiplier || (value as Duration?) < _cluster.Timing.ElectionTimeout =>
+            "a shorter delay then causes an election",
+        _ => "writes then stop for longer when the leader fails",
+    };
 
     private static RemedyKind Kind<T>(string name, IEnumerable<T> values, Func<T, Remedy> remedy) =>
         new(name, [.. values.Select(remedy)]);

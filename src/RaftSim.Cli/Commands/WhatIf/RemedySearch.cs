@@ -1,10 +1,12 @@
+using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>
 /// Finds the remedies that work, by running them. A remedy works if the cluster survives and meets all expectations under every
-/// seed of the question. The seeds that have failed run first, so a useless remedy usually costs one run.
+/// seed of the question, and in 100 more runs with <see cref="Adversity"/>. The seeds that have failed run first, so a useless
+/// remedy usually costs one run.
 /// </summary>
 internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, WhatIfRuns runs)
 {
@@ -12,7 +14,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
 
     private readonly List<ulong> _seeds = [.. failed.Answer.FromBest.Reverse().Select(static story => story.Seed)];
     private readonly HashSet<string> _asked = new(StringComparer.Ordinal) { failed.Question.Scenario.ToString() };
-    private readonly List<(string, WhatIfOutcome)> _working = [];
+    private readonly List<(string, string, WhatIfOutcome Outcome)> _working = [];
 
     /// <summary>Tries the mildest variant of each kind that works. If none does, tries two kinds together.</summary>
     public Advice Run()
@@ -40,12 +42,14 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
 
     private bool Works(Remedy remedy)
     {
-        if (runs.IsInterrupted || Ask(remedy) is not { } question || !_asked.Add(question.Scenario.ToString()))
+        if (runs.IsInterrupted || Ask(remedy) is not { } question || OnlyAddsEffort(question)
+            || !_asked.Add(question.Scenario.ToString()))
         {
             return false;
         }
 
-        RunStory[] stories = runs.Run(question.Scenario, _seeds, $"trying: {remedy.Text}", endsAtFailure: true);
+        string label = $"trying: {remedy.Text}";
+        RunStory[] stories = runs.Run(_ => question.Scenario, _seeds, label, endsAtFailure: true);
         if (Array.Find(stories, WhatIfOutcome.Fails) is { } failure)
         {
             _seeds.Remove(failure.Seed);
@@ -53,18 +57,25 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
             return false;
         }
 
-        if (stories.Length < _seeds.Count)
+        if (stories.Length < _seeds.Count || !runs.Passes(seed => Adversity.Vary(question.Scenario, seed), SeedList.Own(), label))
         {
             return false;
         }
 
-        // Survival can have a price, such as a single voter that is left.
-        bool isFragile = Array.Exists(stories, static story => story.Lines[^1].FailureTolerance == 0);
-        string text = $"{char.ToUpperInvariant(remedy.Text[0])}{remedy.Text[1..]}."
-            + (isFragile ? " The cluster can end without failure tolerance." : "");
-        _working.Add((text, new(question, new(stories), _seeds.Count)));
+        Duration longer = question.Scenario.Duration - failed.Question.Scenario.Duration;
+        string cost = remedy.Cost.Replace(Remedies.Time, $"the work takes {longer} longer", StringComparison.Ordinal);
+        string text = $"{char.ToUpperInvariant(remedy.Text[0])}{remedy.Text[1..]}.";
+        _working.Add((text, cost, new(question, new(stories), _seeds.Count)));
         return true;
     }
+
+    // Whether a remedy that works already changes only things that this one changes, too.
+    private bool OnlyAddsEffort(AskedQuestion question) =>
+        _working.Exists(known => ChangesOf(known.Outcome.Question).IsSubsetOf(ChangesOf(question)));
+
+    private HashSet<string> ChangesOf(AskedQuestion question) => question.Arguments.Given.Except(failed.Question.Arguments.Given)
+        .Select(static given => given.Value?.Split('=') is [string setting, _] ? setting : given.Option)
+        .ToHashSet(StringComparer.Ordinal);
 
     // Not every question allows every remedy: with swarm, for example, the seed defines the servers.
     private AskedQuestion? Ask(Remedy remedy)

@@ -30,8 +30,10 @@ internal sealed record ReportedServer
         PeerHealth? health = answers.Health?.Of(Id);
         IsUnhealthy = health is { IsHealthy: false };
         Status = Member?.Status ?? "";
-        IsGone = !IsLeader && (Status is not "alive" || health?.Status is "failed" or "left");
-        IsSilent = !IsLeader && !IsGone && IsUnhealthy && (health!.LastContact > _silence || (IsVoter && health.LastTerm == 0));
+        IsGone = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");
+        IsLeaving = !IsGone && Status is "leaving" or "left";
+        IsSilent = !IsLeader && !IsGone && !IsLeaving && (answers.Signs.Silent.Contains(Id, StringComparer.Ordinal)
+            || (IsUnhealthy && (health!.LastContact > _silence || (IsVoter && health.LastTerm == 0))));
         if (!IsGone && health is { IsHealthy: true, StableSince.Ticks: > 0 } && answers.Date is { } now)
         {
             HealthyFor = Duration.Seconds(Math.Clamp((long)(now - health.StableSince).TotalSeconds, 0, int.MaxValue));
@@ -83,8 +85,14 @@ internal sealed record ReportedServer
     /// <summary>Whether it still counts as alive, but does not answer the leader.</summary>
     public bool IsSilent { get; }
 
+    /// <summary>Whether it still takes part, but is shutting down.</summary>
+    public bool IsLeaving { get; }
+
+    /// <summary>Whether it is treated as down although the cluster has not given it up.</summary>
+    public bool IsInDoubt => IsSilent || IsLeaving;
+
     /// <summary>Whether the simulation starts without it.</summary>
-    public bool IsDown => IsGone || IsSilent;
+    public bool IsDown => IsGone || IsInDoubt;
 
     /// <summary>Whether the leader reports it as unhealthy.</summary>
     public bool IsUnhealthy { get; }

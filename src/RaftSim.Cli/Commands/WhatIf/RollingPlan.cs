@@ -31,7 +31,7 @@ internal static class RollingPlan
         string version = question.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } given ? $" version {given}" : "";
         List<TimedLine> lines = [.. question.Lines];
         Duration now = WhatIfSubject.Start;
-        foreach (int server in Enumerable.Range(0, question.Founders).Where(server => !cluster.At(server).IsDown))
+        foreach (int server in Enumerable.Range(0, question.Founders).Where(server => !cluster.At(server).IsDead))
         {
             if (plan is Reboot)
             {

@@ -11,6 +11,9 @@ internal static class SeedList
 
     private const int RunsMax = 100_000;
 
+    /// <summary>Returns seeds for runs that what-if adds itself, whatever the command line says.</summary>
+    public static ulong[] Own(int count = 100) => [.. Enumerable.Range(1_000_001, count).Select(static seed => (ulong)seed)];
+
     /// <summary>Returns the seeds of a command line.</summary>
     public static ulong[] Of(WhatIfArguments arguments)
     {

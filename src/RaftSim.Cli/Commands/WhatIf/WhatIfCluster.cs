@@ -13,6 +13,9 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
     /// <summary>The servers, as the cluster reported them.</summary>
     public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
+    /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
+    public bool MayHideDeath { get; init; }
+
     /// <summary>Asks any server about all servers, the product and the settings.</summary>
     public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
     {
@@ -25,7 +28,11 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
                 throw new UsageException($"{client.Address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
             }
 
-            return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)]) { Servers = report.Servers };
+            return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)])
+            {
+                Servers = report.Servers,
+                MayHideDeath = !report.Answers.Signs.IsComplete,
+            };
         }
         catch (FormatException e)
         {
@@ -85,7 +92,8 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             (server.Zone.Length > 0, $"zone {server.Zone} {server.Name}"),
             (report.IsReplica(server), $"replica {server.Name}"),
             (!server.IsVoter && !report.IsReplica(server), $"waiting {server.Name} healthy {healthy}"),
-            (server.IsDown, $"down {server.Name}"),
+            (server.IsGone, $"down {server.Name}"),
+            (server.IsInDoubt, $"just-died {server.Name}"),
             (server == report.Leader, $"leads {server.Name}"),
         ];
         return lines.Where(static one => one.IsSo).Select(static one => one.Line);

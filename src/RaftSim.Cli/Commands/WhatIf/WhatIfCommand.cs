@@ -109,6 +109,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         {
             Cluster = read.Cluster,
             Servers = read.Servers,
+            MayHideDeath = read.MayHideDeath,
             Found = read.Found,
             Assumed = [.. read.Assumed, .. ignored],
         };
@@ -119,7 +120,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         if (parsed.GetValue(WhatIfOptions.Save) is { } file)
         {
             string title = question.Title.Length > 0 ? question.Title : "A saved cluster";
-            string[] comments = [title, .. subject.Found, .. subject.Assumed];
+            string[] comments = [title, .. subject.Doubt, .. subject.Found, .. subject.Assumed];
             string lines = question.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
             string head = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
             Write("--save", file, $"{head}settled\n{lines}");
@@ -129,7 +130,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     // Returns the error with which the command ends; null for none.
     private string? Answer(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs)
     {
-        if (WhatIfOutcome.Of(question, runs, "") is not { } outcome)
+        if (WhatIfOutcome.Of(subject, question, runs, "") is not { } outcome)
         {
             return $"interrupted after 0 of {SeedList.Of(question.Arguments).Length} runs";
         }
@@ -188,7 +189,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         {
             using TimelinePage page = TimelinePage.Open(_page, terminal)!;
             RunStory worst = outcome.Question.Scenario.Tell(outcome.Answer.Worst.Seed, page.Watch);
-            page.Write(worst.Result);
+            page.Write(worst.Result, WhatIfPage.Above(subject, outcome, worst));
             terminal.Error.WriteLine($"--html {_page}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
         }
     }

@@ -32,6 +32,14 @@ internal static class WhatIfJson
             ["Command"] = check.Arguments?.ToString(),
             ["Answer"] = check.Outcome is { } outcome ? Encode(outcome, []) : null,
         });
+        json["Warnings"] = ArrayOf(checkUp.Warnings);
+        json[nameof(Runbook)] = ArrayOf(checkUp.Waits, static wait => new JsonObject
+        {
+            ["Name"] = wait.Name,
+            ["Wait"] = wait.Advised?.ToString(),
+            ["Needed"] = wait.Needed?.ToString(),
+            ["Text"] = wait.Text,
+        });
         return json.ToJsonString(_indented);
     }
 
@@ -40,12 +48,16 @@ internal static class WhatIfJson
         ["Product"] = question.Product.Word(),
         ["Found"] = ArrayOf(subject.Found),
         ["Assumed"] = ArrayOf(subject.Assumed),
+        ["InDoubt"] = ArrayOf(subject.Servers.Where(static server => server.IsInDoubt).Select(static server => server.Name)),
     };
 
     private static JsonObject Encode(WhatIfOutcome outcome, JsonObject json)
     {
         WhatIfAnswer answer = outcome.Answer;
         json["Question"] = outcome.Question.Title;
+        json["Grade"] = answer.Grade.Word;
+        json["Headline"] = answer.Grade.Headline;
+        json["Caveat"] = outcome.Caveat;
         json["Verdict"] = answer.Verdict;
         json["Survives"] = outcome.Survives;
         json["Runs"] = answer.Count;
@@ -67,6 +79,8 @@ internal static class WhatIfJson
         ["Remedies"] = ArrayOf(advice.Working, static remedy => new JsonObject
         {
             ["Text"] = remedy.Text,
+            ["Cost"] = remedy.Cost,
+            ["Grade"] = remedy.Outcome.Answer.Grade.Word,
             ["Verdict"] = remedy.Outcome.Answer.Verdict,
             ["Command"] = remedy.Outcome.Question.Arguments.ToString(),
         }),

@@ -22,8 +22,8 @@ internal static class WhatIfOptions
             + "not change. Without a question, runs the check-up.");
 
     public static Option<bool> CheckUp { get; } = ApiOptions.Flag("check-up",
-        "Asks the usual questions, and prints a table of verdicts. The exit code is 1 if the cluster fails one that it should "
-            + "survive.");
+        "Asks the usual questions, and prints a table of verdicts and a runbook. The exit code is 1 if the cluster fails one "
+            + "that it should survive.");
 
     public static Option<string?> Product { get; } = Choice("product", "NAME",
         "The product to simulate: raftsim, nomad or nomad-enterprise. Default: that of --from, or raftsim.", Products.Words);
@@ -88,12 +88,12 @@ internal static class WhatIfOptions
         "seed", "N", "Runs only this seed, and prints all its events.");
 
     public static Option<bool> NoAdvice { get; } = ApiOptions.Flag(
-        "no-advice", "Tries no remedies when the cluster is lost or an expectation fails.");
+        "no-advice", "Tries no remedies when the cluster is lost or an expectation fails, and searches for no runbook.");
 
     public static Option<bool> Json { get; } = ApiOptions.Flag("json", "Prints one JSON object.");
 
     public static Option<string?> Html { get; } = ApiOptions.Value("html", "FILE",
-        "Writes a page: the worst run on a timeline, or a report for a check-up and for Nomad.");
+        "Writes the answer as a page, with a picture of the worst run.");
 
     public static Option<string?> Save { get; } = ApiOptions.Value(
         "save", "FILE", "Writes the question to a file, with the cluster of --from, so that it can be edited and run again.");

@@ -1,3 +1,4 @@
+using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -10,6 +11,9 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
 {
     /// <summary>The remedies; null if none were tried.</summary>
     public Advice? Advice { get; init; }
+
+    /// <summary>What an unnoticed death would change; null if the cluster has ruled that out, or is lost anyway.</summary>
+    public string? Caveat { get; init; }
 
     /// <summary>Whether some runs are missing because of an interruption.</summary>
     public bool IsPartial => Answer.Count < Planned;
@@ -53,10 +57,17 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
     public static bool Fails(RunStory story) => !story.Survives || story.Broken.Count > 0;
 
     /// <summary>Runs a question; returns null if it is interrupted before any run is complete.</summary>
-    public static WhatIfOutcome? Of(AskedQuestion question, WhatIfRuns runs, string label)
+    public static WhatIfOutcome? Of(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs, string label)
     {
         ulong[] seeds = SeedList.Of(question.Arguments);
-        return runs.Run(question.Scenario, seeds, label) is [_, ..] stories ? new(question, new(stories), seeds.Length) : null;
+        if (runs.Run(_ => question.Scenario, seeds, label) is not [_, ..] stories)
+        {
+            return null;
+        }
+
+        WhatIfOutcome outcome = new(question, new(stories), seeds.Length);
+        bool isUnsure = subject.MayHideDeath && outcome.Answer.Grade.Level != GradeLevel.Lost;
+        return isUnsure ? outcome with { Caveat = outcome.TryDeaths(runs) } : outcome;
     }
 
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the question expects needs none.</summary>
@@ -67,5 +78,21 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
         return Passes || isAsExpected || IsPartial || Question.Arguments.Has(WhatIfOptions.NoAdvice)
             ? this
             : this with { Advice = new RemedySearch(subject, this, runs).Run() };
+    }
+
+    // Asks the question again for each follower, as if that one had just died.
+    private string? TryDeaths(WhatIfRuns runs)
+    {
+        ScenarioCluster cluster = Question.Scenario.Cluster;
+        (string? name, Grade? worst) = Question.Living.Where(server => server != cluster.Leader)
+            .Select(server => (Name: cluster.NameOf(server), Stories: runs.Run(
+                _ => Question.Scenario with { Cluster = cluster.With(server, static one => one with { HasJustDied = true }) },
+                SeedList.Own(20), $"without {cluster.NameOf(server)}")))
+            .Where(static one => one.Stories.Length > 0).Select(static one => (one.Name, Grade: new Grade(one.Stories)))
+            .OrderByDescending(static one => one.Grade.Level).FirstOrDefault();
+        string change = worst?.Level > Answer.Grade.Level
+            ? $"If {name} were already dead, the verdict would change: {worst.Headline}"
+            : "If one were already dead, the verdict would not change.";
+        return worst is null || runs.IsInterrupted ? null : $"The cluster does not show whether all its servers are up. {change}";
     }
 }

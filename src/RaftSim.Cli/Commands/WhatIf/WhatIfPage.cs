@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using RaftSim.Cli.Output;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -11,54 +12,81 @@ internal sealed class WhatIfPage
 {
     private readonly StringBuilder _html = new();
 
-    private WhatIfPage(string title)
+    private WhatIfPage(string title, WhatIfSubject subject)
     {
-        using StreamReader style = new(typeof(WhatIfPage).Assembly.GetManifestResourceStream("RaftSim.Cli.Report.css")!);
         _html.Append("<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")
             .Append("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n")
             .Append("<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n");
         Add("title", $"RaftSim: {title}");
-        _html.Append("<style>\n").Append(style.ReadToEnd()).Append("</style>\n<main>\n");
+        _html.Append(Style("report")).Append(Style("lanes")).Append("<main>\n");
         Add("h1", title);
+        Add("p", subject.Doubt, "verdict bad");
     }
 
     /// <summary>Returns the page for one question.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome)
     {
-        WhatIfPage page = new(outcome.Question.Title);
+        WhatIfPage page = new(outcome.Question.Title, subject);
         page.Add("p", $"Product: {outcome.Question.Product.Title()}");
-        page.Add(subject);
-        page.Add(outcome, "h2", outcome.Passes ? "good" : "bad");
+        page.Add(outcome, "h2");
+        page.Add(subject.Lists);
         return page.End();
     }
 
     /// <summary>Returns the page for a check-up: the table, and then the answer to each question.</summary>
     public static string Of(WhatIfSubject subject, CheckUp checkUp)
     {
-        WhatIfPage page = new(checkUp.Title);
+        WhatIfPage page = new(checkUp.Title, subject);
         page.Add("p", checkUp.Changes);
-        page.Add(subject);
         page.Add("p", checkUp.Verdict, checkUp.Passes ? "verdict good" : "verdict bad");
         page.AddTable("checks", CheckUp.Titles, checkUp.Checks.Select(static (check, place) => (string[])
         [
             check.Outcome is null ? Encode(check.Title) : $"<a href=\"#q{place + 1}\">{Encode(check.Title)}</a>",
-            Badge(check.Result), Encode(check.Verdict), Encode(check.WritesStop),
+            Badge(check.Result), Encode(check.Graded), Encode(check.WritesStop),
         ]));
+        page.Add("p", checkUp.Pace, "dim");
+        page.Add(checkUp.Lists.Concat(subject.Lists));
         foreach ((int place, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
         {
             page._html.Append(CultureInfo.InvariantCulture, $"<section id=\"q{place + 1}\">\n");
             page.Add("h2", check.Title);
             page.Add("p", check.Outcome!.Question.Title, "dim");
-            page.Add(check.Outcome, "h3", ToneOf(check.Result));
+            page.Add(check.Outcome, "h3");
             page._html.Append("</section>\n");
         }
 
         return page.End();
     }
 
-    private void Add(WhatIfSubject subject)
+    /// <summary>Returns the verdict and the picture, to be shown above the timeline of the worst run.</summary>
+    public static string Above(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
     {
-        foreach ((string heading, IReadOnlyList<string> sentences) in subject.Lists)
+        string verdict = Encode(string.Join(' ', [.. subject.Doubt, VerdictOf(outcome)]));
+        string picture = new LanePicture(worst, outcome.Question.Scenario.Cluster)
+            .Draw($"The worst run. On the timeline below, it starts at {RunStory.Round(worst.StartedAt)}.");
+
+        // The timeline's own "passed" is about bugs, and would contradict the loss of a cluster.
+        string styles = Style("lanes") + (worst.Result.Violation is null ? "<style>#result { display: none; }</style>" : "");
+        return $"{styles}<details open=\"open\"><summary><strong>{verdict}</strong></summary>\n{picture}</details>\n";
+    }
+
+    /// <summary>Makes a text safe for HTML.</summary>
+    public static string Encode(string text) => WebUtility.HtmlEncode(PlainText.Cell(text));
+
+    private static string Style(string name)
+    {
+        using StreamReader style = new(typeof(WhatIfPage).Assembly.GetManifestResourceStream($"RaftSim.Cli.{name}.css")!);
+        return $"<style>\n{style.ReadToEnd()}</style>\n";
+    }
+
+    private static string VerdictOf(WhatIfOutcome outcome) => string.Join(' ', new[]
+    {
+        outcome.Interruption, outcome.Answer.Grade.Headline, outcome.Caveat, outcome.Unexpected,
+    }.OfType<string>());
+
+    private void Add(IEnumerable<(string, IReadOnlyList<string>)> lists)
+    {
+        foreach ((string heading, IReadOnlyList<string> sentences) in lists)
         {
             Add("h2", heading);
             _html.Append("<ul>\n");
@@ -67,25 +95,30 @@ internal sealed class WhatIfPage
         }
     }
 
-    private void Add(WhatIfOutcome outcome, string heading, string tone)
+    private void Add(WhatIfOutcome outcome, string heading)
     {
-        string?[] verdict = [outcome.Interruption, outcome.Answer.Verdict, outcome.Unexpected];
-        Add("p", string.Join(' ', verdict.OfType<string>()), $"verdict {tone}");
+        WhatIfAnswer answer = outcome.Answer;
+        Add("p", VerdictOf(outcome), $"verdict {(outcome.Passes ? ToneOf(answer.Grade.Word) : "bad")}");
+        Add("p", answer.Verdict);
+        _html.Append(new LanePicture(answer.Worst, outcome.Question.Scenario.Cluster).Draw("The worst run."));
         Add("pre", outcome.Question.Arguments.ToString());
         foreach (ShownStory story in outcome.Stories)
         {
-            Add(heading, story.Heading);
+            _html.Append("<details>");
+            Add("summary", story.Heading);
             AddTable("story", story.Titles, story.Rows.Select(
                 row => row.Select((cell, column) => column == story.HealthColumn ? Badge(cell) : Encode(cell)).ToArray()));
+            _html.Append("</details>\n");
         }
 
         Add("p", outcome.Answer.Summary);
         if (outcome.Advice is { } advice)
         {
             Add(heading, "Advice");
-            foreach ((string text, WhatIfOutcome remedied) in advice.Working)
+            foreach ((string text, string cost, WhatIfOutcome remedied) in advice.Working)
             {
-                _html.Append($"<p><strong>{Encode(text)}</strong> {Encode(remedied.Answer.Verdict)}</p>\n");
+                string result = Encode($"Cost: {cost}. {remedied.Answer.Grade.Headline}");
+                _html.Append($"<p><strong>{Encode(text)}</strong> {result}</p>\n");
                 Add("pre", remedied.Question.Arguments.ToString());
             }
 
@@ -107,11 +140,11 @@ internal sealed class WhatIfPage
         _html.Append("</table>\n");
     }
 
-    private void Add(string element, IEnumerable<string> texts)
+    private void Add(string element, IEnumerable<string> texts, string? classes = null)
     {
         foreach (string text in texts)
         {
-            Add(element, text);
+            Add(element, text, classes);
         }
     }
 
@@ -128,11 +161,9 @@ internal sealed class WhatIfPage
 
     private static string ToneOf(string word) => word switch
     {
-        "healthy" or "passed" => "good",
+        "healthy" or "passed" or "unharmed" => "good",
         "no leader" or Check.Failed => "bad",
-        "unhealthy" or "partial" => "weak",
+        "unhealthy" or "partial" or "outage" or "weakened" => "weak",
         _ => "plain",
     };
-
-    private static string Encode(string text) => WebUtility.HtmlEncode(PlainText.Cell(text));
 }

@@ -1,4 +1,5 @@
 using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -12,12 +13,13 @@ internal sealed class WhatIfReport(Terminal terminal)
     /// <summary>Prints what was found in a running cluster, and what was assumed.</summary>
     public void Print(WhatIfSubject subject)
     {
-        foreach ((string heading, IReadOnlyList<string> sentences) in subject.Lists)
+        foreach (string doubt in subject.Doubt)
         {
-            Say(heading, "underline");
-            Say(sentences.Select(static sentence => $"  {sentence}"));
+            Say(doubt, "bold red");
             Say("");
         }
+
+        Print(subject.Lists);
     }
 
     /// <summary>Prints the question, the verdict, the stories, and what all runs have in common.</summary>
@@ -28,7 +30,14 @@ internal sealed class WhatIfReport(Terminal terminal)
         Say($"Product: {question.Product.Title()}");
         Say("");
         Say(outcome.Interruption, "yellow");
-        Say(outcome.Answer.Verdict, outcome.Survives ? "bold green" : "bold red");
+        Say(outcome.Answer.Grade.Headline, outcome.Answer.Grade.Level switch
+        {
+            GradeLevel.Unharmed => "bold green",
+            < GradeLevel.MayBeLost => "bold yellow",
+            _ => "bold red",
+        });
+        Say(outcome.Answer.Verdict);
+        Say(outcome.Caveat, "yellow");
         Say(outcome.Unexpected, "red");
         foreach (ShownStory story in outcome.Stories)
         {
@@ -52,10 +61,10 @@ internal sealed class WhatIfReport(Terminal terminal)
     {
         Say("");
         Say(heading, "underline");
-        foreach ((string text, WhatIfOutcome outcome) in advice.Working)
+        foreach ((string text, string cost, WhatIfOutcome outcome) in advice.Working)
         {
             Say($"  {text}", "bold");
-            Say([$"    {outcome.Answer.Verdict}", $"    {outcome.Question.Arguments}"]);
+            Say([$"    Cost: {cost}.", $"    {outcome.Answer.Grade.Headline}", $"    {outcome.Question.Arguments}"]);
         }
 
         Say(advice.Notes.Select(static note => $"  {note}"));
@@ -69,14 +78,25 @@ internal sealed class WhatIfReport(Terminal terminal)
         Say(checkUp.Verdict, checkUp.Passes ? "bold green" : "bold red");
         Say("");
         IEnumerable<string[]> rows = checkUp.Checks.Select(
-            static check => (string[])[check.Title, check.Result, check.Verdict, check.WritesStop]);
+            static check => (string[])[check.Title, check.Result, check.Graded, check.WritesStop]);
         Print(CheckUp.Titles, [.. rows], coloured: 1);
-        Say("");
+        Say([$"  {checkUp.Pace}", ""]);
+        Print(checkUp.Lists);
         Say("The story of each row", "underline");
         Say(checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"));
         foreach (Check check in checkUp.Checks.Where(static check => check.Outcome?.Advice is not null))
         {
             Print(check.Outcome!.Advice!, $"Advice: {check.Title}");
+        }
+    }
+
+    private void Print(IEnumerable<(string, IReadOnlyList<string>)> lists)
+    {
+        foreach ((string heading, IReadOnlyList<string> sentences) in lists)
+        {
+            Say(heading, "underline");
+            Say(sentences.Select(static sentence => $"  {sentence}"));
+            Say("");
         }
     }
 

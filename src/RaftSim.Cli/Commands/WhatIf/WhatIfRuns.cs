@@ -17,11 +17,12 @@ internal sealed class WhatIfRuns(Terminal terminal)
     public bool IsInterrupted { get; private set; }
 
     /// <summary>Returns the stories of the runs that were completed, in the order of the seeds.</summary>
-    /// <param name="question">The question.</param>
+    /// <param name="questionOf">Returns the question for a seed.</param>
     /// <param name="seeds">The seeds. They are started in this order.</param>
     /// <param name="label">What is being run; empty for the question itself.</param>
     /// <param name="endsAtFailure">Whether the first run that fails ends the others.</param>
-    public RunStory[] Run(SimScenario question, IReadOnlyList<ulong> seeds, string label, bool endsAtFailure = false)
+    public RunStory[] Run(
+        Func<ulong, SimScenario> questionOf, IReadOnlyList<ulong> seeds, string label, bool endsAtFailure = false)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
         RunStory?[] stories = new RunStory?[seeds.Count];
@@ -41,7 +42,7 @@ internal sealed class WhatIfRuns(Terminal terminal)
             {
                 while (!end.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run && run < seeds.Count)
                 {
-                    RunStory story = question.TellUnless(
+                    RunStory story = questionOf(seeds[run]).TellUnless(
                         () => end.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
                     stories[run] = story;
                     Interlocked.Increment(ref done);
@@ -57,6 +58,10 @@ internal sealed class WhatIfRuns(Terminal terminal)
             }
         }
     }
+
+    /// <summary>Returns whether the cluster survives and meets all expectations under every seed.</summary>
+    public bool Passes(Func<ulong, SimScenario> questionOf, IReadOnlyList<ulong> seeds, string label) =>
+        Run(questionOf, seeds, label, endsAtFailure: true).Count(static story => !WhatIfOutcome.Fails(story)) == seeds.Count;
 
     private void Watch(Task task, Func<int> done, int count, string label)
     {

@@ -30,6 +30,20 @@ internal sealed record WhatIfSubject(string Source, string Text)
     /// <summary>What it has not reported, or what cannot be simulated, in sentences.</summary>
     public IReadOnlyList<string> Assumed { get; init; } = [];
 
+    /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
+    public bool MayHideDeath { get; init; }
+
+    /// <summary>
+    /// The sentence about servers in doubt, which comes first in every answer; none if there are no such servers.
+    /// </summary>
+    public IEnumerable<string> Doubt => new[]
+    {
+        ClusterFindings.About(Servers.Where(static one => one.IsSilent), "does not answer", "do not answer"),
+        ClusterFindings.About(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
+    }.Where(static part => part.Length > 0).ToArray() is [_, ..] parts
+        ? [$"In doubt, and treated as down: {string.Join("; ", parts)}."]
+        : [];
+
     /// <summary>Both lists with their headings, unless they are empty.</summary>
     public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists =>
         new[] { ("Found", Found), ("Assumed", Assumed) }.Where(static list => list.Item2.Count > 0);

@@ -15,27 +15,30 @@ internal static class PageWriter
         "hit.js", "list.js", "main.js",
     ];
 
-    /// <summary>Writes one page that needs no other file.</summary>
-    public static void Write(RunRecord record, TextWriter writer)
+    /// <summary>Writes one page that needs no other file, with some HTML above the timeline.</summary>
+    public static void Write(RunRecord record, TextWriter writer, string lead = "")
     {
         string frame = Read("timeline.html");
         while (frame.IndexOf("{{", StringComparison.Ordinal) is int start and >= 0)
         {
             int end = frame.IndexOf("}}", start, StringComparison.Ordinal);
             writer.Write(frame.AsSpan(0, start));
-            Fill(frame[(start + 2)..end], record, writer);
+            Fill(frame[(start + 2)..end], record, writer, lead);
             frame = frame[(end + 2)..];
         }
 
         writer.Write(frame);
     }
 
-    private static void Fill(string place, RunRecord record, TextWriter writer)
+    private static void Fill(string place, RunRecord record, TextWriter writer, string lead)
     {
         switch (place)
         {
             case "seed":
                 writer.Write(record.World.Seed.ToString(CultureInfo.InvariantCulture));
+                break;
+            case "lead":
+                writer.Write(lead);
                 break;
             case "style":
                 writer.Write(Read("timeline.css"));

@@ -76,7 +76,14 @@ internal sealed class Gossip
         void Announce(Action spread, Action then)
         {
             spread();
-            _broadcasts[^1].Sent = then;
+            if (Members.Others(GossipStatus.Suspect).Any())
+            {
+                _broadcasts[^1].Sent = then;
+            }
+            else
+            {
+                then();
+            }
         }
     }
 
@@ -84,8 +91,8 @@ internal sealed class Gossip
     {
         new Prober(_process, Members, _wires).Begin(Agenda.Now + firstOf(Prober.Interval), isMidway);
         Every(_spreadInterval, Pass);
-        Every(_exchangeInterval, () => Array.ForEach(Agenda.Pick(Members.Others(GossipStatus.Alive), 1), Exchange));
-        Every(_reconnectInterval, Reconnect);
+        Every(_exchangeInterval, () => Array.ForEach(Agenda.Pick(Members.Others(GossipStatus.Alive), 1), one => Exchange(one)));
+        _process.After(isMidway ? firstOf(_reconnectInterval) : _reconnectInterval, Reconnect);
 
         void Every(Duration interval, Action action) => _process.Tick(Agenda.Now + firstOf(interval), interval, () =>
         {
@@ -125,31 +132,40 @@ internal sealed class Gossip
         }
     }
 
-    // The chance keeps the attempts of all servers together at about one for each failed server.
+    // The chance keeps the attempts of all servers together at about one for each failed server. The interval begins when an
+    // attempt has ended, so attempts are a minute apart while packets are dropped.
     private void Reconnect()
     {
         int[] failed = [.. Members.All.Where(static one => one.Status == GossipStatus.Failed).Select(static one => one.About)];
         int alive = Members.All.Count(static one => one.Status <= GossipStatus.Suspect);
         if (Agenda.Below(Math.Max(1, alive)) < failed.Length)
         {
-            Exchange(failed[Agenda.Below(failed.Length)]);
+            Exchange(failed[Agenda.Below(failed.Length)], Later);
         }
-    }
-
-    private void Exchange(int other)
-    {
-        Rumour[] ours = Members.Shared;
-        _wires.Call(_process, other, agent =>
+        else
         {
-            Rumour[] theirs = agent.Gossip.Members.Shared;
-            agent.Gossip.Merge(ours);
-            return () => Merge(theirs);
-        });
+            Later();
+        }
+
+        void Later() => _process.After(_reconnectInterval, Reconnect);
     }
 
-    // Another server's verdict is only a reason for suspicion.
+    private void Exchange(int other, Action? ended = null) => _wires.Dial(_process, other, agent =>
+    {
+        Rumour[] theirs = agent.Gossip.Members.Shared;
+        agent.Gossip.Merge(Members.Shared);
+        return () =>
+        {
+            Merge(theirs);
+            ended?.Invoke();
+        };
+    }, ended);
+
+    // Another server's verdict is only a reason for suspicion. That includes autopilot's, which makes a failed server leave.
     private void Merge(Rumour[] list) => Array.ForEach(list, rumour => Members.Hear(
         rumour.Status is GossipStatus.Suspect or GossipStatus.Failed
+            || (rumour is { Status: GossipStatus.Left, IsLeaving: false }
+                && Members.Of(rumour.About)?.Status < GossipStatus.Failed)
             ? rumour with { Status = GossipStatus.Suspect, From = _process.Number }
             : rumour));
 

@@ -84,14 +84,7 @@ internal sealed class NomadAgent
         }
 
         IsEnding = true;
-        Process.After(Duration.Zero, !leaves ? ended : () =>
-        {
-            Process.After(_leaveTimeout, ended);
-            Reign?.Remove(server => server.Id == _disk.Id);
-            Gossip.Leave(() => Process.After(_leaveDelay, EndWhenRemoved));
-        });
-
-        void EndWhenRemoved() => Process.After(_removalCheck, _disk.Tip.Votes.Contains(_disk.Id) ? EndWhenRemoved : ended);
+        Process.After(Duration.Zero, leaves ? () => Leave(ended) : ended);
     }
 
     /// <summary>Serves an operator's request as the leader.</summary>
@@ -109,6 +102,30 @@ internal sealed class NomadAgent
             default:
                 Reign!.Write((request as SetAutopilotConfigRequest)?.Config);
                 break;
+        }
+    }
+
+    // A leader first removes itself, unless it is the only voter. Only a follower waits for its removal in the end.
+    private void Leave(Action ended)
+    {
+        bool led = Reign is not null;
+        NomadReign? removing = _disk.Tip.Votes.VoterCount > 1 ? Reign : null;
+        Process.After(_leaveTimeout, ended);
+        removing?.Remove(server => server.Id == _disk.Id);
+        When(() => removing is null or { IsOver: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, End)));
+
+        void End() => When(() => led || !_disk.Tip.Votes.Contains(_disk.Id), ended);
+    }
+
+    private void When(Func<bool> isDue, Action action)
+    {
+        if (isDue())
+        {
+            action();
+        }
+        else
+        {
+            Process.After(_removalCheck, () => When(isDue, action));
         }
     }
 

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
 /// A model of a Nomad cluster, as the stage of a question. It has Nomad's elections, gossip and autopilot, but no disks, no
-/// bytes and no checkers. docs/WHAT_IF.md lists its rules and compares it with recordings.
+/// bytes and no checkers. docs/WHAT_IF.md lists its rules, and tests/WhatIf compares it with recordings.
 /// </summary>
 internal sealed class NomadStage : Stage
 {
@@ -74,6 +74,9 @@ internal sealed class NomadStage : Stage
 
     private Wires Wires => _site.Wires;
 
+    private IEnumerable<NomadAgent> Running =>
+        Enumerable.Range(0, ServerCount).Select(Wires.AgentOf).OfType<NomadAgent>().Where(static one => !one.Process.IsPaused);
+
     // A leader that was paused or cut off may not know yet that it has a successor.
     private NomadAgent? Leading
     {
@@ -133,11 +136,9 @@ internal sealed class NomadStage : Stage
 
     public override bool Reaches(int from, int to) => Wires.Reaches(from, to);
 
-    // The leader's list, or else that of the first server that runs.
-    public override bool IsListedAsFailed(int server) =>
-        (Leading ?? Enumerable.Range(0, ServerCount).Select(Wires.AgentOf)
-            .FirstOrDefault(static one => one is { Process.IsPaused: false }))
-            ?.Gossip.Members.Of(server)?.Status >= GossipStatus.Failed;
+    public override bool IsListedAsFailed(int server) => ListedStatus(server) >= GossipStatus.Failed;
+
+    public override bool IsListedAsLeft(int server) => ListedStatus(server) == GossipStatus.Left;
 
     public override bool IsWiped(int server, in ConfiguredServer entry) => IdOf(server) != entry.Id;
 
@@ -170,7 +171,9 @@ internal sealed class NomadStage : Stage
 
         if (IsHere(server) && !IsUp(server))
         {
-            Launch(server).Start();
+            NomadAgent agent = Launch(server);
+            agent.Process.PausedUntil = Now + Scenario.StartDelay;
+            agent.Start();
             Say($"s{server} starts");
         }
     }
@@ -237,6 +240,14 @@ internal sealed class NomadStage : Stage
 
     public override void Request(int server, ServerRequest request) => Forward(server, request, Now + _holdTimeout);
 
+    // The leader's list, or else that of the first server that runs.
+    private GossipStatus? ListedStatus(int server) => (Leading ?? Running.FirstOrDefault())?.Gossip.Members.Of(server)?.Status;
+
+    // Callers ask any server, and a follower forwards only to a leader that gossip lists as alive.
+    private bool IsForwardedTo(int leader) => Running
+        .Where(one => one.Process.Number != leader && !one.IsEnding && Wires.Reaches(one.Process.Number, leader))
+        .Select(one => one.Gossip.Members.Of(leader)?.Status).Min() is not >= GossipStatus.Failed;
+
     // A server holds a request for a while if it finds no leader.
     private void Forward(int server, ServerRequest request, Duration until)
     {
@@ -253,7 +264,7 @@ internal sealed class NomadStage : Stage
     private void WriteEvery(Duration gap) => Later(gap, () =>
     {
         Teller?.WriteSent();
-        if (Leading is { IsReady: true, Process.IsPaused: false, Reign: { } reign })
+        if (Leading is { IsReady: true, Process.IsPaused: false, Reign: { } reign } one && IsForwardedTo(one.Process.Number))
         {
             reign.Write(null);
         }

@@ -6,6 +6,8 @@ internal sealed class Wires(int servers)
 {
     private static readonly Duration _latency = Duration.Milliseconds(1);
     private static readonly Duration _callTimeout = Duration.Seconds(10);
+    private static readonly Duration _dialTimeout = Duration.Seconds(30);
+    private static readonly Duration _firstRedial = Duration.Seconds(1);
     private static readonly Duration _firstRetransmission = Duration.Milliseconds(200);
 
     private readonly NomadAgent?[] _agents = new NomadAgent?[servers];
@@ -63,14 +65,19 @@ internal sealed class Wires(int servers)
     /// <param name="serve">Runs on that server, and returns what the caller does with the reply.</param>
     /// <param name="failed">What the caller does if the call is refused or times out.</param>
     public void Call(AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed = null) =>
-        new Exchange(this, from, to, serve, failed).Send();
+        new Exchange(this, from, to, serve, failed, _callTimeout, _firstRetransmission).Send();
+
+    /// <summary>Like <see cref="Call"/>, but over a new connection and for up to 30 s, as gossip does.</summary>
+    public void Dial(AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed) =>
+        new Exchange(this, from, to, serve, failed, _dialTimeout, _firstRedial).Send();
 
     private Duration LatencyOf(int from, int to) => _latency + _delays[(from * servers) + to];
 
-    private sealed class Exchange(Wires wires, AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed)
+    private sealed class Exchange(
+        Wires wires, AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed, Duration timeout, Duration retry)
     {
-        private readonly Duration _deadline = from.Agenda.Now + _callTimeout;
-        private Duration _retransmission = _firstRetransmission;
+        private readonly Duration _deadline = from.Agenda.Now + timeout;
+        private Duration _retransmission = retry;
 
         private Duration Left => _deadline - from.Agenda.Now;
 

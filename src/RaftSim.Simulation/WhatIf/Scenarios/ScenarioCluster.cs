@@ -46,7 +46,7 @@ internal sealed record ScenarioCluster
     public bool ListsVotes => Servers.Any(static server => server.Waiting is not null);
 
     /// <summary>Whether the lines describe one moment of the cluster's life. Autopilot changes nothing before it.</summary>
-    public bool IsSnapshot => Leader is not null || ListsVotes;
+    public bool IsSnapshot => Leader is not null || ListsVotes || Servers.Any(static server => server.HasJustDied);
 
     /// <summary>The settings that the first leader writes.</summary>
     public AutopilotConfig Config
@@ -230,6 +230,7 @@ internal sealed record ScenarioCluster
                 (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {who}"),
                 (server.IsReplica, $"replica {who}"),
                 (server.IsDown, $"down {who}"),
+                (server.HasJustDied, $"just-died {who}"),
                 (server.Waiting == Duration.Zero, $"waiting {who}"),
                 (server.Waiting > Duration.Zero, $"waiting {who} healthy {server.Waiting}"),
             ];

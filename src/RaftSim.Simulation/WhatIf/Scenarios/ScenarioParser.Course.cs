@@ -11,7 +11,7 @@ internal sealed partial class ScenarioParser
 
     private static bool IsAboutCluster(string[] words) => words is
         ["zone" or "name", _, _, ..] or ["leads", _]
-        or ["version" or "upgrade-version" or "replica" or "down" or "waiting" or "autopilot" or "timing", _, ..];
+        or ["version" or "upgrade-version" or "replica" or "down" or "just-died" or "waiting" or "autopilot" or "timing", _, ..];
 
     private Problem? RequireModelled(ScenarioLine line)
     {
@@ -108,7 +108,7 @@ internal sealed partial class ScenarioParser
 
     private Problem? ReadTrait(string[] words, Duration healthy)
     {
-        bool hasValue = words[0] is not ("replica" or "down" or "waiting" or "leads");
+        bool hasValue = words[0] is not ("replica" or "down" or "just-died" or "waiting" or "leads");
         string value = hasValue ? words[1] : "";
         if (words[0] is "version" && !UpgradeVersion.Parse(value).IsValid)
         {
@@ -156,7 +156,7 @@ internal sealed partial class ScenarioParser
         }
 
         // These states are reached after the cluster has formed, and the clock starts later.
-        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || words[0] is "down" or "waiting" or "leads" };
+        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || (!hasValue && words[0] is not "replica") };
         return null;
 
         ScenarioServer Change(ScenarioServer server) => words[0] switch
@@ -167,6 +167,7 @@ internal sealed partial class ScenarioParser
             "name" => server with { Name = value },
             "replica" => server with { IsReplica = true },
             "waiting" => server with { Waiting = healthy },
+            "just-died" => server with { HasJustDied = true },
             _ => server with { IsDown = true },
         };
     }

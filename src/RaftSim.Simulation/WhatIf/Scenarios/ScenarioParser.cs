@@ -15,7 +15,7 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     private static readonly string[] _forms =
     [
         "seed N", "servers N", "servers NAME NAME...", "product raftsim|nomad|nomad-enterprise", "timing SETTING=VALUE...",
-        "leads WHO", "waiting WHO... [healthy TIME]",
+        "leads WHO", "waiting WHO... [healthy TIME]", "just-died WHO...",
         "faults LIST", "swarm", "zones N", "calm TRAITS", "requests every TIME", "requests none",
         "for TIME", "planned TIME", "require BOUND", "settled", "zone ZONE WHO...", "version V [WHO...]",
         "upgrade-version V [WHO...]", "name NAME WHO", "replica WHO...", "down WHO...", "autopilot SETTING=VALUE...",

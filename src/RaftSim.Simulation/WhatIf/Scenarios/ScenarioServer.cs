@@ -21,6 +21,12 @@ internal sealed record ScenarioServer
     /// <summary>Whether the server is already down when the run starts.</summary>
     public bool IsDown { get; init; }
 
+    /// <summary>Whether it dies at the moment that the lines describe, so that the others have yet to notice.</summary>
+    public bool HasJustDied { get; init; }
+
+    /// <summary>Whether it is down at the first event, noticed or not.</summary>
+    public bool IsDead => IsDown || HasJustDied;
+
     /// <summary>For a member without a vote, how long it has been healthy; null if it has its vote by the policy.</summary>
     public Duration? Waiting { get; init; }
 

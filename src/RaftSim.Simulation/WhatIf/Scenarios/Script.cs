@@ -116,7 +116,7 @@ internal sealed class Script(Stage stage)
                 int server = servers[next++];
 
                 // Only an autopilot state that was computed after the restart shows whether the cluster is healthy.
-                restarted = stage.Now + down + (stage.HealthInterval * 3);
+                restarted = stage.Now + down + stage.Scenario.StartDelay + (stage.HealthInterval * 3);
                 stage.Tell($"{{who}} restarts as version {version}", server);
                 stage.Upgrade(server, version, down);
             }
@@ -146,6 +146,13 @@ internal sealed class Script(Stage stage)
     {
         stage.ReachDescribed();
         string[] differences = stage.Scenario.Faults.Kinds.Count > 0 ? [] : [.. Differences()];
+        foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(one => stage.Scenario.Cluster.At(one).HasJustDied))
+        {
+            stage.Tell("{who} is already down", server);
+            stage.Crash(server, SimDiskCrash.Any);
+            stage.Teller?.EndQuiet();
+        }
+
         if (differences.Length > 0)
         {
             throw ScenarioVerb.Failure($"the cluster cannot start as described: {StoryText.Join(differences)}");

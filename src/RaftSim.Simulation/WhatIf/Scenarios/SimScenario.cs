@@ -68,6 +68,9 @@ public sealed record SimScenario
     /// <summary>Whether the run starts when the cluster is stable, and not when its servers start.</summary>
     internal bool StartsSettled { get; init; }
 
+    /// <summary>How long a server does nothing after a line has started it. Only <see cref="Adversity"/> sets it.</summary>
+    internal Duration StartDelay { get; init; }
+
     /// <summary>Whether the scenario has more than a world with its faults, its work and its decisions.</summary>
     internal bool IsScript => Steps.Count > 0 || Nevers.Count > 0 || Requirements.Count > 0 || StartsSettled
         || !ReferenceEquals(Cluster, ScenarioCluster.Plain);

@@ -104,6 +104,9 @@ internal abstract class Stage
     /// <summary>Returns whether the cluster's list of members shows a server as failed.</summary>
     public abstract bool IsListedAsFailed(int server);
 
+    /// <summary>Returns whether that list shows, more exactly, that it has left.</summary>
+    public virtual bool IsListedAsLeft(int server) => false;
+
     /// <summary>Returns whether a server has lost the disk with which it got an entry in the configuration.</summary>
     public abstract bool IsWiped(int server, in ConfiguredServer entry);
 

@@ -85,16 +85,16 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override void Shutdown(int server) => world.Shutdown(server);
 
-    public override void Restart(int server) => world.Restart(server);
+    public override void Restart(int server) => Start(server, world.Restart);
 
     public override void Upgrade(int server, string version, Duration down) =>
-        world.Versions.UpgradeInPlace(server, version, down);
+        world.Versions.UpgradeInPlace(server, version, down + Scenario.StartDelay);
 
     public override void Wipe(int server) => world.Wipe(server);
 
     public override void Pause(int server, Duration span) => world.Pause(server, span);
 
-    public override void Add(int server) => world.Membership.AddServer(server);
+    public override void Add(int server) => Start(server, world.Membership.AddServer);
 
     public override void Isolate(int server) => world.Isolate(server);
 
@@ -111,4 +111,14 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
     public override void Heal() => world.Heal();
 
     public override void Request(int server, ServerRequest request) => world.Request(server, request);
+
+    private void Start(int server, Action<int> start)
+    {
+        bool isSlow = Scenario.StartDelay > Duration.Zero && !IsUp(server);
+        start(server);
+        if (isSlow)
+        {
+            Pause(server, Scenario.StartDelay);
+        }
+    }
 }

@@ -130,6 +130,7 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
         {
             member.HasFailed = true;
             string form = member.IsHealthy == false ? $"{Who} is reported as failed" : $"gossip marks {Who} as failed";
+            form = stage.IsListedAsLeft(member.Number) ? $"{Who} has left, but still count{Singular} as a member" : form;
             notes.Add(StoryEventKind.Failed, form, member.Number);
         }
     }

@@ -94,6 +94,14 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         return answering - ((voters / 2) + 1);
     }
 
+    /// <summary>Returns how strong the cluster really is while a server leads.</summary>
+    public Strength StrengthOf(int? leader)
+    {
+        StoryMember[] voters = Array.FindAll(All, static member => member.IsVoter);
+        int working = voters.Count(member => TroubleOf(member, leader) is Trouble.None or Trouble.SlowDisk);
+        return new(working, Math.Max(0, working - ((voters.Length / 2) + 1)));
+    }
+
     /// <summary>Handles an event of a leader's autopilot.</summary>
     public void Raised(in ServerEvent raised)
     {
@@ -147,8 +155,9 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
             else
             {
                 bool isByAutopilot = WasIssued(member, EventAction.RemoveFailed, EventAction.RemoveStale);
+                string what = stage.IsWiped(member.Number, member.Entry) ? $"the old identity of {Who}" : Who;
                 notes.Add(
-                    StoryEventKind.Removed, isByAutopilot ? $"autopilot removes {Who}" : $"{Who} is removed", member.Number);
+                    StoryEventKind.Removed, isByAutopilot ? $"autopilot removes {what}" : $"{what} is removed", member.Number);
                 _removed.Add(member.Number);
             }
         }

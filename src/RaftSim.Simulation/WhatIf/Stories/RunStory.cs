@@ -59,6 +59,15 @@ public sealed record RunStory
     /// <summary>The lines, with each long stretch in which only the health flaps as one line.</summary>
     internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
 
+    /// <summary>Every change of a server's state.</summary>
+    internal IReadOnlyList<(Duration At, int Server, LaneState State)> Lanes { get; init; } = [];
+
+    /// <summary>The strength at the start.</summary>
+    internal Strength Before { get; init; }
+
+    /// <summary>The strength at the end.</summary>
+    internal Strength After { get; init; }
+
     /// <summary>The leader at the end; null for none.</summary>
     internal int? Leader { get; init; }
 

@@ -20,8 +20,10 @@ internal sealed class StoryTeller
     private readonly LeaderWatch _leaders;
     private readonly HealthWatch _health;
     private readonly WriteWatch _writes;
+    private readonly LaneWatch _lanes;
     private readonly List<string> _broken = [];
     private readonly SortedDictionary<int, Duration> _restarting = [];
+    private Strength _before;
     private bool _isListening;
     private bool _isQuiet;
     private bool _hasLostData;
@@ -35,6 +37,7 @@ internal sealed class StoryTeller
         _leaders = new(stage, _notes, _members);
         _health = new(stage, _notes, _members);
         _writes = new(stage, _notes, _members);
+        _lanes = new(stage, _members);
     }
 
     /// <summary>Handles the start of the run.</summary>
@@ -42,6 +45,7 @@ internal sealed class StoryTeller
     {
         _members.Look(_stage.Votes ?? _stage.LastVotes);
         Look();
+        _before = _members.StrengthOf(_stage.Leader);
         _notes.IsOpen = _isListening = true;
         _members.NoteAbsent();
         if (_stage.Leader is null)
@@ -185,6 +189,7 @@ internal sealed class StoryTeller
         int? leader = _stage.Leader;
         (string Name, Trouble Trouble)[] troubles = _members.InTrouble(leader, _members.All);
         string state = Describe(leader);
+        Strength after = _members.StrengthOf(leader);
         result = Conclude(result, end);
         if (_writes.ResumedAfterEnd is { } more)
         {
@@ -208,6 +213,9 @@ internal sealed class StoryTeller
             Result = result,
             Events = events,
             Reports = reports,
+            Lanes = _lanes.Changes,
+            Before = _before,
+            After = after,
             Leader = leader,
             Voters = [.. _members.All.Where(static member => member.IsVoter).Select(static member => member.Number)],
             NonVoters = [.. _members.All.Where(static member => !member.IsVoter).Select(static member => member.Number)],
@@ -248,6 +256,7 @@ internal sealed class StoryTeller
 
         _health.Look(leader);
         _writes.Look(leader);
+        _lanes.Look(leader);
     }
 
     private void Did(int server, string does)

@@ -73,6 +73,9 @@ public sealed class WhatIfAnswer
     /// <summary>One line: whether the cluster survives, in how many runs, and for how long writes stop.</summary>
     internal string Verdict => new StorySummary(_fromBest).Verdict();
 
+    /// <summary>How bad the worst runs are.</summary>
+    internal Grade Grade => new(_fromBest);
+
     /// <summary>Sentences about the health in which the runs end.</summary>
     internal IReadOnlyList<string> Summary => new StorySummary(_fromBest).Health();
 

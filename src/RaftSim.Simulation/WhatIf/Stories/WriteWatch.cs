@@ -17,12 +17,13 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
     // Writes that were under way at the end may still complete, although no later one will.
     private const int CommitsToSurvive = 3;
 
-    private static readonly Duration _noticeable = Duration.Seconds(1);
-
     private Duration? _since;
     private bool _hadNoLeader;
     private bool _awaitsCommit;
     private LogIndex _committed;
+
+    /// <summary>From this length on, a story mentions an outage.</summary>
+    public static Duration Noticeable { get; } = Duration.Seconds(1);
 
     /// <summary>The longest outage; zero if there always was a leader, and no write waited for more than two looks.</summary>
     public Duration Longest { get; private set; }
@@ -96,7 +97,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
             LostAt = since;
             Note(since, end, hasEnded: false);
         }
-        else if (_hadNoLeader || at - since >= _noticeable)
+        else if (_hadNoLeader || at - since >= Noticeable)
         {
             ResumedAfterEnd = at - end;
             Note(since, at, hasEnded: false);
@@ -148,7 +149,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
     {
         Duration wait = until - since;
         Longest = wait > Longest ? wait : Longest;
-        if (wait < _noticeable && LostAt is null)
+        if (wait < Noticeable && LostAt is null)
         {
             return;
         }

@@ -1,0 +1,71 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Client;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary><c>what-if --from</c> about a cluster whose outage has just begun.</summary>
+public sealed class WhatIfDoubtTests : IDisposable
+{
+    private readonly WhatIfShell _shell = new();
+
+    public void Dispose() => _shell.Dispose();
+
+    // Goal: each kind of evidence counts, and one slow answer does not. A report has INDEX/CONTACT, the leader first.
+    [Theory]
+    [InlineData("9/0 9/20 9/30; 9/0 9/21 9/11", "", true)]
+    [InlineData("9/0 9/20 9/30; 9/0 9/21 9/30", "2", true)]
+    [InlineData("9/0 9/20 9/30; 9/0 9/21 9/30; 9/0 9/22 9/11", "", true)]
+    [InlineData("9/0 9/20 9/30; 9/0 9/21 9/2030", "2", true)]
+    [InlineData("9/0 9/20 4/30; 12/0 12/21 4/11", "2", true)]
+    [InlineData("9/0 9/20 4/30; 12/0 12/21 7/11", "", true)]
+    [InlineData("24/0 8/20 24/30", "1", false)]
+    [InlineData("9/0 9/20 9/30", "", false)]
+    public async Task Figures_that_stand_still_raise_doubt(string reports, string silent, bool isComplete)
+    {
+        Queue<string> left = new(reports.Split("; "));
+
+        SignsOfLife signs = await SignsOfLife.AwaitAsync(_ => Task.FromResult<ClusterHealth?>(
+            new(true, 1, [.. (left.Count > 1 ? left.Dequeue() : left.Peek()).Split(' ').Select(Server)])));
+
+        Assert.Equal((silent, isComplete), (string.Concat(signs.Silent), signs.IsComplete));
+
+        static PeerHealth Server(string figures, int id) => PeerHealth.Read(JsonFields.Parse($$"""
+            {"ID":"{{id}}","Leader":{{(id == 0 ? "true" : "false")}},"Voter":true,"SerfStatus":"alive",
+             "LastIndex":{{figures.Split('/')[0]}},"LastContact":"{{figures.Split('/')[1]}}ms"}
+            """));
+    }
+
+    // Goal: a server in doubt is named first, and is down in the answer and in the saved question.
+    [Theory]
+    [InlineData("n2", "alive", "n1 does not answer")]
+    [InlineData("n2", "leaving", "n1 is leaving")]
+    [InlineData("n1", "leaving", "n1 is leaving")]
+    public async Task A_server_in_doubt_is_down(string leader, string status, string reason)
+    {
+        FakeNomad nomad = new(new("n1") { Status = status, IsFrozen = true }, new("n2"), new("n3")) { Leader = leader };
+        await using WebApplication api = await nomad.ServeAsync();
+
+        string text = await _shell.RunAsync($"what-if --from {api.Urls.Single()} --stop n3 --seed 1 --no-advice --save q.txt");
+
+        Assert.StartsWith($"In doubt, and treated as down: {reason}.\n", text, StringComparison.Ordinal);
+        Assert.Contains("\nLost.\n", text, StringComparison.Ordinal);
+        Assert.Equal("lost", (string?)(await _shell.JsonAsync("what-if q.txt --seed 1 --no-advice"))["Grade"]);
+    }
+
+    // Goal: only an answer without evidence has a caveat, and that says what a death would change.
+    [Theory]
+    [InlineData(3, "/nothing", "")]
+    [InlineData(3, ClusterHealth.Path, "If n1 were already dead, the verdict would change: Lost.")]
+    [InlineData(5, ClusterHealth.Path, "If one were already dead, the verdict would not change.")]
+    public async Task Without_evidence_a_death_is_tried(int servers, string denied, string caveat)
+    {
+        FakeNomad nomad = new([.. Enumerable.Range(1, servers).Select(static one => new FakeServer($"n{one}"))]);
+        await using WebApplication api = await (nomad with { Denied = [denied] }).ServeAsync();
+
+        JsonNode answer = await _shell.JsonAsync($"what-if --from {api.Urls.Single()} --stop n3 --seed 1 --duration 15s");
+
+        Assert.Equal(caveat, $"{answer["Caveat"]}".Split(" are up. ")[^1]);
+    }
+}
