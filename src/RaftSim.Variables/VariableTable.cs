@@ -10,17 +10,19 @@ namespace RaftSim.Variables;
 /// <param name="Index">The index of the last change that callers can see; 0 before the first.</param>
 /// <param name="Checksum">The sum of the variables' hashes, which a change updates without reading the others.</param>
 internal sealed record VariableTable(
-    ImmutableSortedSet<Variable> All, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
+    ImmutableList<Variable> All, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
 {
+    private static readonly Comparer<Variable> _byPath = Comparer<Variable>.Create(ByPath);
+
     /// <summary>The state before the first command.</summary>
     public static VariableTable Empty { get; } = new(
-        ImmutableSortedSet.Create<Variable>(Comparer<Variable>.Create(ByPath)),
+        [],
         ImmutableSortedSet.Create<Variable>(Comparer<Variable>.Create(ByEndOfLock)),
         Index: 0,
         Checksum: 0);
 
     /// <summary>Returns the variable with this path, if there is one.</summary>
-    public Variable? Find(string path) => All.TryGetValue(Variable.Named(path), out Variable found) ? found : null;
+    public Variable? Find(string path) => Search(path) is >= 0 and int place ? All[place] : null;
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
     public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null)
@@ -43,18 +45,26 @@ internal sealed record VariableTable(
     /// <summary>Returns the table in which a path has another variable, or none.</summary>
     public VariableTable With(string path, Variable? next)
     {
-        Variable? old = Find(path);
-        ImmutableSortedSet<Variable> all = old is null ? All : All.Remove(old);
+        int place = Search(path);
+        Variable? old = place < 0 ? null : All[place];
         ImmutableSortedSet<Variable> locked = old?.Lock is null ? Locked : Locked.Remove(old);
         return this with
         {
-            All = next is null ? all : all.Add(next),
+            All = (old, next) switch
+            {
+                (null, null) => All,
+                (null, _) => All.Insert(~place, next),
+                (_, null) => All.RemoveAt(place),
+                _ => All.SetItem(place, next),
+            },
             Locked = next?.Lock is null ? locked : locked.Add(next),
             Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
         };
     }
 
-    private int PlaceOf(string path) => All.IndexOf(Variable.Named(path)) is var place && place < 0 ? ~place : place;
+    private int Search(string path) => All.BinarySearch(Variable.Named(path), _byPath);
+
+    private int PlaceOf(string path) => Search(path) is var place && place < 0 ? ~place : place;
 
     private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
 
