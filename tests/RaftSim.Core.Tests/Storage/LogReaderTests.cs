@@ -30,6 +30,42 @@ public sealed class LogReaderTests
         Assert.Equal(StoredLogs.Render(StoredLogs.Start(disk).State!), StoredLogs.Render(reading.State));
     }
 
+    // Goal: tools that rewrite a folder see every entry of a log that does not fit into memory, and none that was cut.
+    [Fact]
+    public void A_long_log_shows_the_entries_that_have_stayed()
+    {
+        MemoryDisk disk = StoredLogs.Of(
+            new(1, new ClusterId(7, 8), new HardState(new(3), StoredLogs.S1), null, StoredLogs.Entries(1, 2, "a", "b", "cut")),
+            new(2, null, null, new LogIndex(3), StoredLogs.Entries(3, 3, "c", new string('d', 20_000))));
+        LogPaging paging = new(new(8 << 10), static (_, _) => false);
+        LogReading reading = StoredLogs.Read(disk, paging);
+        reading.ReadAgain = visit => StoredLogs.Read(disk, paging, visit);
+        List<int> lengths = [];
+
+        reading.ForEachEntry(entry => lengths.Add(entry.Payload.Length));
+
+        Assert.NotNull(reading.State.Unloaded);
+        Assert.Equal([1, 1, 1, 20_000], lengths);
+    }
+
+    // Goal: a start writes the mark that a crash has lost. Without it, later damage to the last batch would pass for a
+    // torn write, and acknowledged entries would be dropped.
+    [Fact]
+    public void A_start_records_that_the_last_batch_is_synced()
+    {
+        MemoryDisk disk = StoredLogs.OfThreeSegments();
+        LogSegment last = StoredLogs.Read(disk).Segments[^1];
+        long mark = last.End - LogFormat.FrameHeaderBytes;
+        StoredLogs.Do(disk, new(1, DiskOpKind.Write, last.File, Offset: mark, Data: new byte[LogFormat.FrameHeaderBytes]));
+        LogReading unmarked = StoredLogs.Read(disk);
+        Assert.Equal((17UL, 16UL), (unmarked.Frames, unmarked.SyncedThrough));
+
+        StoredLogs.Start(disk);
+        StoredLogs.Flip(disk, Third, mark - 1_000, bit: 0);
+
+        Assert.NotNull(StoredLogs.Read(disk).Damage);
+    }
+
     // Goal: an empty folder is not an error and contains no log.
     [Fact]
     public void An_empty_folder_holds_no_log()

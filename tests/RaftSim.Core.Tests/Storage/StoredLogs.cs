@@ -47,9 +47,9 @@ internal static class StoredLogs
         new ReadOnlyMemory<LogEntry>[] { entries };
 
     /// <summary>Reads the log; the test fails if the reader tries to write.</summary>
-    public static LogReading Read(MemoryDisk disk)
+    public static LogReading Read(MemoryDisk disk, LogPaging? paging = null, Action<LogEntry>? visit = null)
     {
-        LogReader reader = new(new ReadOnly(disk));
+        LogReader reader = new(new ReadOnly(disk), paging, visit);
         reader.Open();
         while (reader.Result is null)
         {
