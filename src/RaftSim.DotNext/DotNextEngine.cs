@@ -7,7 +7,7 @@ namespace RaftSim.DotNext;
 
 /// <summary>
 /// Runs servers on the Raft implementation of DotNext.Net.Cluster. There every server has a vote, so there are no
-/// zones, read replicas or upgrade migration. It also has no read leases. docs/ENGINES.md compares the engines.
+/// zones, read replicas or upgrade migration. It also has no read leases. docs/OPERATIONS.md compares the engines.
 /// </summary>
 public sealed class DotNextEngine : IRaftEngine
 {

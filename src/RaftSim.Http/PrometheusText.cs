@@ -8,7 +8,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Writes metrics in the Prometheus format: those with Nomad's names, the instruments of docs/METRICS.md, and those of
+/// Writes metrics in the Prometheus format: those with Nomad's names, the server's own instruments, and those of
 /// the process.
 /// </summary>
 internal sealed class PrometheusText : IDisposable

@@ -1,11 +1,10 @@
-"""Reads the table of deliberate differences in docs/HTTP_API.md, and decides whether it covers a difference."""
+"""Reads the table of deliberate differences in DIFFERENCES.md, and decides whether it covers a difference."""
 import re
 from pathlib import Path
 
 from compare import NOTHING
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "HTTP_API.md"
-HEADING = "## Where it differs from Nomad on purpose"
+PAGE = Path(__file__).with_name("DIFFERENCES.md")
 
 
 class Pattern:
@@ -18,7 +17,7 @@ class Pattern:
 
 class Table:
     def __init__(self):
-        section = PAGE.read_text(encoding="utf-8").split(HEADING)[1].split("\n## ")[0]
+        section = PAGE.read_text(encoding="utf-8")
         rows = [line.split("|")[1:-1] for line in section.splitlines() if line.startswith("|")][2:]
 
         # A request also stands for those that add a query, a header, a body or a circumstance to it.

@@ -5,7 +5,7 @@ using RaftSim.Cli.Syntax;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim help</c>: prints what <c>--help</c> does, or explains the options that many commands share.</summary>
+/// <summary><c>raftsim help</c>: prints what <c>--help</c> does, the options that many commands share, or a list.</summary>
 internal static class HelpCommand
 {
     /// <summary>The topic about the options of <see cref="ApiOptions"/>.</summary>
@@ -16,10 +16,12 @@ internal static class HelpCommand
     {
         Argument<string[]> words = new("command") { Arity = ArgumentArity.ZeroOrMore };
         words.CompletionSources.Add(context => After(root, context).Select(static name => new CompletionItem(name)));
-        Command command = new("help", "Explains a command and its options.\n\n"
+        Command command = new("help", "Explains a command, or lists checkers, faults, states or metrics.\n\n"
             + "Examples:\n"
             + "  raftsim help cluster\n"
             + "  raftsim help operator raft remove-peer\n"
+            + "  raftsim help faults\n"
+            + "  raftsim help election-safety\n"
             + $"  raftsim help {ConnectionTopic}") { words };
         command.SetAction(parsed =>
         {
@@ -27,6 +29,14 @@ internal static class HelpCommand
             if (parsed.GetValue(words) is [ConnectionTopic])
             {
                 help.PrintTopic(output, Connection());
+            }
+            else if (parsed.GetValue(words) is [string word] && Find(root, word) is null
+                && HelpLists.Find(word) is { Count: > 0 } lists)
+            {
+                foreach (IGrouping<string, (string, string)> list in lists)
+                {
+                    help.WriteSection(output, char.ToUpperInvariant(list.Key[0]) + list.Key[1..], list);
+                }
             }
             else
             {
@@ -53,6 +63,6 @@ internal static class HelpCommand
         string[] typed = [.. context.ParseResult.Tokens.Skip(1).Select(static token => token.Value)];
         Command? command = typed.SkipLast(context.WordToComplete.Length > 0 ? 1 : 0).Aggregate<string, Command?>(root, Find);
         IEnumerable<string> names = command?.Subcommands.Where(static sub => !sub.Hidden).Select(static sub => sub.Name) ?? [];
-        return command == root ? names.Append(ConnectionTopic) : names;
+        return command == root ? [.. names, ConnectionTopic, .. HelpLists.Names] : names;
     }
 }

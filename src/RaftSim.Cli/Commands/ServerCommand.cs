@@ -20,7 +20,8 @@ internal static class ServerCommand
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new(Name, "Runs one server, until Ctrl+C. Give every server the same --peers: once they have all "
+        Command command = new(Name, "Runs one server; or lists, joins and removes the members of a running cluster.\n\n"
+            + "A server runs until Ctrl+C. Give every server the same --peers: once they have all "
             + "reached each other, they form the cluster. Or add a server to a running cluster with --join.\n\n"
             + "Examples:\n"
             + "  raftsim server --name s1 --ephemeral\n"

@@ -122,7 +122,8 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
     private static string SummaryOf(Command command) =>
         (command.Description ?? "").Split(["\n\n", ". "], StringSplitOptions.None)[0].TrimEnd('.') + ".";
 
-    private void WriteSection(TextWriter output, string title, IEnumerable<(string Name, string Text)> rows)
+    /// <summary>Prints names and their descriptions under a title, unless there are none.</summary>
+    public void WriteSection(TextWriter output, string title, IEnumerable<(string Name, string Text)> rows)
     {
         List<(string Name, string Text)> all = [.. rows];
         if (all.Count == 0)

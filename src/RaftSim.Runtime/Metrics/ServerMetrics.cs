@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// The measurements of one server, as instruments of the meter <see cref="MeterName"/>, each tagged with the server's
-/// name. Durations are in seconds. Instruments without a listener measure nothing. docs/METRICS.md lists all
+/// name. Durations are in seconds. Instruments without a listener measure nothing. <c>raftsim help metrics</c> lists all
 /// instruments.
 /// </summary>
 public sealed partial class ServerMetrics : IDisposable
@@ -56,14 +56,14 @@ public sealed partial class ServerMetrics : IDisposable
         _options = options;
         _parts = parts;
         _events = _meter.CreateCounter<long>("raftsim.events", "{event}", "Server events, by kind.");
-        _sent = _meter.CreateCounter<long>("raftsim.messages.sent", "{message}", "Messages handed to the transport.");
+        _sent = _meter.CreateCounter<long>("raftsim.messages.sent", "{message}", "Messages handed to the transport, by kind.");
         _received = _meter.CreateCounter<long>(
-            "raftsim.messages.received", "{message}", "Messages received from the transport.");
+            "raftsim.messages.received", "{message}", "Messages received from the transport, by kind.");
         _dropped = _meter.CreateCounter<long>(
-            "raftsim.messages.dropped", "{message}", "Messages dropped, by direction.");
+            "raftsim.messages.dropped", "{message}", "Messages dropped by the transport or a full inbox, by direction and kind.");
         _requests = _meter.CreateCounter<long>(
             "raftsim.requests", "{request}", "Requests answered, by kind and outcome.");
-        _requestSeconds = Time("raftsim.request.duration", "Time from request to answer.");
+        _requestSeconds = Time("raftsim.request.duration", "Time from request to answer, by kind.");
         _roundSeconds = Time("raftsim.round.duration", "Duration of one round of the server's loop.");
         _commitSeconds = Time("raftsim.commit.duration",
             "Time on the leader from accepting an entry to committing it.");

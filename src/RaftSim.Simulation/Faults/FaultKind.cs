@@ -106,10 +106,10 @@ public enum FaultKind : byte
     /// <summary>A server crashes at one of its next disk operations.</summary>
     CrashAtIo,
 
-    /// <summary>Every step of a server takes long for a while.</summary>
+    /// <summary>Every step of a server is slow for a while.</summary>
     SlowServer,
 
-    /// <summary>Every command takes a state machine long for a while.</summary>
+    /// <summary>A state machine is slow for a while.</summary>
     SlowApply,
 
     /// <summary>A server crashes several times in a row, soon after each start.</summary>
@@ -151,10 +151,10 @@ public enum FaultKind : byte
     /// <summary>Servers' wall clocks differ, by up to hours.</summary>
     Skew,
 
-    /// <summary>A server starts again with a wall clock that has jumped, ahead or back.</summary>
+    /// <summary>A server's wall clock jumps ahead or back, while it runs or across a restart.</summary>
     ClockJump,
 
-    /// <summary>Callers send about a hundred requests at once.</summary>
+    /// <summary>Callers send up to 400 commands at once.</summary>
     Burst,
 
     /// <summary>All servers are restarted with another version of the program, one after the other, and perhaps back.</summary>

@@ -4,7 +4,7 @@ namespace RaftSim.Core.Tests.Scenarios;
 
 /// <summary>
 /// A scenario in a text file: comments, commands, a line of dashes, and the expected output of the commands up to an
-/// empty line. docs/SCENARIOS.md describes the language.
+/// empty line. README.md describes the language.
 /// </summary>
 internal static class ScenarioFile
 {

@@ -4,7 +4,7 @@ using Xunit.Sdk;
 namespace RaftSim.Core.Tests.Scenarios;
 
 /// <summary>
-/// Scenarios of Raft, in the files beside this one. docs/SCENARIOS.md explains how to write and update them.
+/// Scenarios of Raft, in the files beside this one. README.md explains how to write and update them.
 /// </summary>
 public sealed class ScenarioTests
 {
@@ -108,7 +108,7 @@ public sealed class ScenarioTests
     [Fact]
     public void Every_command_is_documented_and_used()
     {
-        string page = File.ReadAllText(Path.Combine(Root(), "docs", "SCENARIOS.md"));
+        string page = File.ReadAllText(Path.Combine(Root(), "tests", "RaftSim.Core.Tests", "Scenarios", "README.md"));
         var used = Files().SelectMany(f => File.ReadLines(f)).Select(l => l.Split(' ')[0]).ToHashSet();
         Assert.All(new ScenarioCommands().Names, name =>
         {

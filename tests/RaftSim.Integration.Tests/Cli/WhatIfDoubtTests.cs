@@ -22,7 +22,7 @@ public sealed class WhatIfDoubtTests : IDisposable
     [InlineData("9/0 9/20 4/30; 12/0 12/21 7/11", "", true)]
     [InlineData("24/0 8/20 24/30", "1", false)]
     [InlineData("9/0 9/20 9/30", "", false)]
-    public async Task Figures_that_stand_still_raise_doubt(string reports, string silent, bool isComplete)
+    public async Task Figures_that_do_not_advance_raise_doubt(string reports, string silent, bool isComplete)
     {
         Queue<string> left = new(reports.Split("; "));
 

@@ -53,18 +53,19 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         await GetAsync(first, "values/sea", HttpStatusCode.NotFound);
     }
 
-    // Goal: the other examples of the page, and the test on the page about state machines, do what they show.
+    // Goal: the other examples of the page, and the tests on the page about the simulator, do what they show.
     [Theory]
-    [InlineData(Page)]
-    [InlineData("docs/STATE_MACHINES.md")]
-    public async Task The_examples_run(string page)
+    [InlineData(Page, "## Serving the API")]
+    [InlineData("docs/SIMULATION.md", "`CrashEnumeration`")]
+    public async Task The_examples_run(string page, string end)
     {
         await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine());
         GivenValues.raft = new RaftClient(cluster.Servers[0]);
         GivenValues.command = SumMachine.Add(1).Payload;
         GivenValues.query = new byte[] { 1 };
         PageCode code = new(page);
-        for (int block = 1; block < code.Count; block++)
+        int count = PageBlock.Read(page).Split(end)[0].AsSpan().Count("```csharp");
+        for (int block = 1; block < count; block++)
         {
             // A simulation ends without help, but how soon depends on the machine.
             await code.RunAsync(block);

@@ -1,12 +1,12 @@
 using System.Diagnostics.Metrics;
-using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/METRICS.md.</summary>
+/// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/HTTP_API.md.</summary>
 public sealed class MetricsTests
 {
     // Goal: the metrics show the state of each server in a process under its own name.
@@ -207,21 +207,17 @@ public sealed class MetricsTests
         Assert.Empty(gauge.Collect());
     }
 
-    // Goal: the documentation for operators lists exactly the existing instruments.
+    // Goal: `raftsim help metrics` lists exactly the existing instruments.
     [Fact]
-    public async Task The_page_lists_every_instrument_with_its_unit_and_kind()
+    public async Task Help_lists_every_instrument_with_its_unit_and_kind()
     {
         using Gauge gauge = new("listed");
         await using ServerHost server = Quick.Alone(configure: options => options.Name = "listed");
 
         string[] made = [.. gauge.Instruments
-            .Select(instrument => string.Create(CultureInfo.InvariantCulture,
-                $"| `{instrument.Name}` | `{instrument.Unit}` | {KindOf(instrument)} |"))
+            .Select(static one => $"{one.Name} {one.Description} ({KindOf(one)}, {one.Unit})\n")
             .Distinct().Order(StringComparer.Ordinal)];
-        string[] listed = [.. File.ReadLines(Path.Combine(Root(), "docs", "METRICS.md"))
-            .Where(line => line.StartsWith("| `raftsim.", StringComparison.Ordinal))
-            .Select(line => string.Join('|', line.Split('|')[..4]) + "|").Order(StringComparer.Ordinal)];
-        Assert.Equal(made, listed);
+        Golden.Check("../../src/RaftSim.Cli/Help/metrics.txt", string.Concat(made));
 
         static string KindOf(Instrument instrument)
         {
@@ -238,17 +234,4 @@ public sealed class MetricsTests
 
     private static async Task<CommandReply> AddAsync(LocalServer through) =>
         Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
-
-    private static string Root()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (File.Exists(Path.Combine(folder.FullName, "RaftSim.sln")))
-            {
-                return folder.FullName;
-            }
-        }
-
-        throw new InvalidOperationException($"No RaftSim.sln above {AppContext.BaseDirectory}.");
-    }
 }

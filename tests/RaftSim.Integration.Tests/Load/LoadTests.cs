@@ -10,8 +10,7 @@ using Xunit.Abstractions;
 namespace RaftSim.Integration.Tests.Load;
 
 /// <summary>
-/// Tests three servers in a separate process under more load than they accept. docs/BENCHMARKS.md contains the
-/// measurements that it prints.
+/// Tests three servers in a separate process under more load than they accept. It prints what the callers got.
 /// </summary>
 public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsyncDisposable
 {

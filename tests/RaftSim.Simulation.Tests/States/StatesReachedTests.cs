@@ -1,6 +1,3 @@
-using System.Text;
-using RaftSim.Tidy;
-
 namespace RaftSim.Simulation.Tests.States;
 
 /// <summary>Tests the catalogue of states: as a set, as a page, and as a requirement for campaigns.</summary>
@@ -62,44 +59,5 @@ public sealed class StatesReachedTests
         world.Sometimes("a");
         world.Sometimes("b");
         Assert.Equal(["a", "b"], world.Result.Sometimes);
-    }
-
-    // Goal: the documentation of the catalogue matches the code.
-    [Fact]
-    public void The_page_lists_every_state()
-    {
-        StringBuilder page = new(
-            "# States that a campaign must reach\n\n"
-            + "[A long campaign](SIMULATION_CHECKERS.md#did-the-checkers-have-anything-to-compare) "
-            + "fails if no world reaches one of these.\n\n| state | what |\n|---|---|\n");
-        string[] lines = File.ReadAllLines(Source());
-        int listed = 0;
-        for (int i = 1; i < lines.Length; i++)
-        {
-            if (lines[i - 1].StartsWith("    /// <summary>", StringComparison.Ordinal)
-                && Enum.TryParse(lines[i].Trim().TrimEnd(','), out SimState state))
-            {
-                string what = lines[i - 1].Trim()["/// <summary>".Length..^"</summary>".Length];
-                page.Append($"| `{StatesReached.NameOf(state)}` | {what} |\n");
-                listed++;
-            }
-        }
-
-        Assert.Equal(StatesReached.All.Length, listed);
-        Golden.Check("../../docs/SIMULATION_STATES.md", page.ToString());
-    }
-
-    private static string Source()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            string file = Path.Combine(folder.FullName, "src", "RaftSim.Simulation", "Runs", "States", "SimState.cs");
-            if (File.Exists(file))
-            {
-                return file;
-            }
-        }
-
-        throw new InvalidOperationException("the source of the catalogue was not found");
     }
 }

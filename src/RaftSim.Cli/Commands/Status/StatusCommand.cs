@@ -16,7 +16,7 @@ internal static class StatusCommand
     public static Command Create(Terminal terminal)
     {
         Command command = ApiOptions.AddTo(new Command(
-            "status", "Shows on one screen how a running cluster is, and what to do if something is wrong.\n\n"
+            "status", "Shows the health of a running cluster, and what to do if something is wrong.\n\n"
                 + "The exit code is 0 if the cluster is healthy, 2 if a server is not, 3 if there is no leader, and 1 if the "
                 + "status is not known.\n\n"
                 + "Examples:\n"

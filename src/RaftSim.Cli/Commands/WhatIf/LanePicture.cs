@@ -25,7 +25,7 @@ internal sealed class LanePicture(RunStory story, ScenarioCluster cluster)
             Lane("health", story.Reports.Select(Show)),
             .. story.Lanes.GroupBy(static change => change.Server).OrderBy(static lane => lane.Key)
                 .Select(lane => Lane(cluster.NameOf(lane.Key), lane.Select(static change => Show(change.At, change.State)))),
-            $"<b></b><div class=\"ticks\">{string.Concat(Ticks())}</div>",
+            $"<b class=\"corner\"></b><div class=\"ticks\">{string.Concat(Ticks())}</div>",
         ];
         (string Style, string Text)[] legend =
         [

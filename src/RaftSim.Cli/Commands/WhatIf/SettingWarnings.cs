@@ -17,7 +17,7 @@ internal static class SettingWarnings
         [
             (voters == 1, "A single voter tolerates no failure. Run 3."),
             (voters % 2 == 0,
-                $"{voters} voters tolerate no more failures at once than {voters - 1}, and a split in halves stops them. "
+                $"{voters} voters tolerate only as many failures at once as {voters - 1}, and a split in halves stops them. "
                     + $"Run {(voters > 2 ? $"{voters - 1} or " : "")}{voters + 1}."),
             (voters > 7, "More than 7 voters slow every write down, and are rarely needed."),
             (!config.CleanupDeadServers, "CleanupDeadServers is off, so each dead server counts as a voter until you remove it."),

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks the copy of the records by which the API of a server accepts or denies a token. The copy is one committed version, and
 /// includes what the server has applied, and what was committed of the log that it started with. Unless the leader could not be
-/// asked, a follower denies a request or allows a change by the latest version. Source: docs/ACCESS.md.
+/// asked, a follower denies a request or allows a change by the latest version. Source: docs/SECURITY.md.
 /// </summary>
 internal sealed class TokenChecks(CommitHistory history, RecordHistory records) : IChecker
 {

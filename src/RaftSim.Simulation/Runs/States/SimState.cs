@@ -2,7 +2,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// The states that a campaign must reach: rare ones, in which defects hide. Each was observed by the checkers in a
-/// world, at one moment or over a while. docs/SIMULATION_STATES.md is generated from these lines.
+/// world, at one moment or over a while. <c>raftsim help states</c> is generated from these lines.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimState : byte

@@ -246,7 +246,7 @@ internal sealed class NomadStage : Stage
     // Callers ask any server, and a follower forwards only to a leader that gossip lists as alive.
     private bool IsForwardedTo(int leader) => Running
         .Where(one => one.Process.Number != leader && !one.IsEnding && Wires.Reaches(one.Process.Number, leader))
-        .Select(one => one.Gossip.Members.Of(leader)?.Status).Min() is not >= GossipStatus.Failed;
+        .Min(one => one.Gossip.Members.Of(leader)?.Status) is not >= GossipStatus.Failed;
 
     // A server holds a request for a while if it finds no leader.
     private void Forward(int server, ServerRequest request, Duration until)

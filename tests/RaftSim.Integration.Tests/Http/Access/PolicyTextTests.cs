@@ -104,7 +104,7 @@ public sealed class PolicyTextTests
         400 {"namespace": {"a": {"policy": "read", "variables": [{"path": [{"x": [{"capabilities": ["read"]}]}]}]}}}
         """;
 
-    // The bound that docs/ACCESS.md states.
+    // Reading a policy may allocate 200 times its size.
     private const int BytesPerByte = 200;
 
     private static readonly (char Letter, AccessRights Right)[] _letters =

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Checks how much a reader of records gets, and what a check of a token waits for. Source: docs/ACCESS.md.</summary>
+/// <summary>Checks how much a reader of records gets, and what a check of a token waits for. Source: docs/SECURITY.md.</summary>
 public sealed class RecordScriptTests
 {
     // Goal: a reader gets the changes that it lacks, while they are remembered. The server has room for the names of about ten

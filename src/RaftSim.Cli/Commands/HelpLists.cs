@@ -1,0 +1,26 @@
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// The reference that <c>raftsim help</c> prints from the folder Help. Each line there is a name and its description. Tests
+/// generate all lists from the code, except that of the checkers.
+/// </summary>
+internal static class HelpLists
+{
+    /// <summary>The names of the lists.</summary>
+    public static string[] Names => ["checkers", "faults", "states", "metrics"];
+
+    /// <summary>Returns the list with this name, or else the entries with it, by list.</summary>
+    public static ILookup<string, (string Name, string Text)> Find(string word) => Names
+        .SelectMany(Read, static (list, entry) => (List: list, Entry: entry))
+        .Where(one => word.Equals(one.List, StringComparison.Ordinal) || word.Equals(one.Entry.Name, StringComparison.Ordinal))
+        .ToLookup(static one => one.List, static one => one.Entry, StringComparer.Ordinal);
+
+    private static IEnumerable<(string Name, string Text)> Read(string list)
+    {
+        using StreamReader lines = new(typeof(HelpLists).Assembly.GetManifestResourceStream($"RaftSim.Cli.{list}.txt")!);
+        while (lines.ReadLine()?.Split(' ', 2) is [string name, string text])
+        {
+            yield return (name, text);
+        }
+    }
+}
