@@ -44,7 +44,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         JsonNode checkUp = await _shell.JsonAsync($"what-if --check-up {Cluster} --seed 1");
 
         Assert.StartsWith(
-            "4 voters tolerate no", (string?)Assert.Single(checkUp["Warnings"]!.AsArray()), StringComparison.Ordinal);
+            "4 voters tolerate only", (string?)Assert.Single(checkUp["Warnings"]!.AsArray()), StringComparison.Ordinal);
         foreach ((int place, (int start, string lines)) in plans.Index())
         {
             JsonNode wait = checkUp["Runbook"]![place]!;

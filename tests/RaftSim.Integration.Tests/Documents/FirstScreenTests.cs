@@ -79,7 +79,7 @@ public sealed partial class FirstScreenTests : IDisposable
     [GeneratedRegex(@"^(dotnet|curl) .*|(?<=`)raftsim [^`]+", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Command();
 
-    [GeneratedRegex(@"(?<= at )http://\S+")]
+    [GeneratedRegex(@"(?<=\sat\s)http://\S+")]
     private static partial Regex Page();
 
     [GeneratedRegex(@"127\.0\.0\.1:46(?<tens>[456])6")]

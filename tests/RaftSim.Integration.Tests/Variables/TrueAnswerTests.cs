@@ -34,6 +34,9 @@ public sealed class TrueAnswerTests
         await using GuardedApi guarded = await OfAsync(alone);
         await using ApiServer api = await ApiServer.StartAsync(waiting), other = await ApiServer.StartAsync(others[1]);
         await Quick.UntilAsync(cluster, async () => (await guarded.BootstrapAsync()).Status < 500 ? api : null);
+
+        // A follower that is cut off before it has the token would deny it.
+        await Quick.UntilAsync(cluster, async () => (await guarded.GetAsync("tokens")).Status is 200 ? api : null);
         Task<Reply> read = api.SendAsync("GET", "/v1/var/a?index=1"), stale = api.SendAsync("GET", "/v1/var/a?index=1&stale");
         Task<Reply> tokens = guarded.GetAsync("tokens?index=999");
         Task watch = new RaftClient(alone).WatchAsync(LogIndex.Zero).AnyAsync().AsTask();
