@@ -1,6 +1,6 @@
 namespace RaftSim.Client;
 
-/// <summary>The terms of a lock. After its holder has died, it stays taken for twice the TTL plus the delay.</summary>
+/// <summary>The terms of a lock. After its holder has died, it stays held for twice the TTL plus the delay.</summary>
 public sealed record LockOptions
 {
     /// <summary>How long a renewal lasts: 10 s to 24 h. The lock outlasts an outage of 60 % of it.</summary>
