@@ -44,7 +44,7 @@ run_tests() {
       line = substr($0, RSTART, RLENGTH); gsub(/[^0-9]+/, " ", line); split(line, n, " ")
       f += n[1]; p += n[2]; s += n[3]; k++ }
     END { print p + 0, f + 0, s + 0, k + 0 }' "$work/tests.log")
-  expected=$(ls -d tests/*/*.csproj | wc -l)
+  expected=$(ls -d tests/*.Tests | wc -l)
   # A test host that died prints no summary, and a skipped test never runs: neither may look green.
   [ "$projects" -eq "$expected" ] || echo "1 0 tests: $projects of $expected projects reported" >> "$work/steps"
   [ "$skipped" -eq 0 ] || echo "1 0 tests: $skipped were skipped" >> "$work/steps"

@@ -6,19 +6,19 @@ using static Microsoft.CodeAnalysis.CSharp.SyntaxFactory;
 namespace RaftSim.Mutations;
 
 /// <summary>
-/// Puts the patches of <c>tests/Mutants</c> behind switches. A member that a patch changes gets both bodies, and the members
+/// Puts the patches of <c>tests/tools/Mutants</c> behind switches. A member that a patch changes gets both bodies, and the members
 /// that it adds are always there.
 /// </summary>
 internal static class PlantedBugs
 {
     private const string Header = "+++ b/";
 
-    public static IEnumerable<string> NamesIn(string root) => Directory.GetFiles(Path.Combine(root, "tests/Mutants"), "*.patch")
+    public static IEnumerable<string> NamesIn(string root) => Directory.GetFiles(Path.Combine(root, "tests/tools/Mutants"), "*.patch")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal);
 
     public static Bug Read(CoreSource source, string name)
     {
-        string patch = Path.Combine(source.Root, "tests/Mutants", name + ".patch");
+        string patch = Path.Combine(source.Root, "tests/tools/Mutants", name + ".patch");
         SyntaxTree[] touched =
         [
             .. File.ReadLines(patch).Where(line => line.StartsWith(Header, StringComparison.Ordinal))

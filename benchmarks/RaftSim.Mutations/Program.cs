@@ -45,7 +45,7 @@ internal static class Program
         Option<string[]> only = Only();
         Option<string[]> files = Texts("--files", "Draws only from files with one of these in their path");
         Option<string[]> tests = Texts("--tests", "Asks only tests with one of these in their name");
-        Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/Mutants instead" };
+        Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/tools/Mutants instead" };
         Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds or tests find.")
         {
             draw, count, seeds, together, only, files, tests, planted,
@@ -83,7 +83,7 @@ internal static class Program
         Option<int> first = Number("--first", "The first seed", 1);
         Option<int> seeds = Number("--seeds", "How many worlds look for each bug at most", 1000);
         Option<string[]> only = Only();
-        Command command = new("planted", "Measures the processor time that default worlds need for the bugs of tests/Mutants.")
+        Command command = new("planted", "Measures the processor time that default worlds need for the bugs of tests/tools/Mutants.")
         {
             against, first, seeds, only,
         };

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using Xunit.Abstractions;
 
 namespace RaftSim.Core.Tests.Raft;

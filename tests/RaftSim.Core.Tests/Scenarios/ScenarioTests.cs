@@ -108,7 +108,7 @@ public sealed class ScenarioTests
     [Fact]
     public void Every_command_is_documented_and_used()
     {
-        string page = File.ReadAllText(Path.Combine(Root(), "tests", "RaftSim.Core.Tests", "Scenarios", "README.md"));
+        string page = File.ReadAllText(Path.Combine(Folder(), "README.md"));
         var used = Files().SelectMany(f => File.ReadLines(f)).Select(l => l.Split(' ')[0]).ToHashSet();
         Assert.All(new ScenarioCommands().Names, name =>
         {
@@ -120,18 +120,5 @@ public sealed class ScenarioTests
     private static string[] Files() =>
         [.. Directory.GetFiles(Folder(), "*.txt").Order(StringComparer.Ordinal)];
 
-    private static string Folder() => Path.Combine(Root(), "tests", "RaftSim.Core.Tests", "Scenarios");
-
-    private static string Root()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (File.Exists(Path.Combine(folder.FullName, "RaftSim.sln")))
-            {
-                return folder.FullName;
-            }
-        }
-
-        throw new InvalidOperationException($"No RaftSim.sln above {AppContext.BaseDirectory}.");
-    }
+    private static string Folder() => Path.Combine(SourceTree.Root, "tests", "RaftSim.Core.Tests", "Scenarios");
 }

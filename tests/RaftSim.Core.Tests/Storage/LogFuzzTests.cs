@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Storage;
 

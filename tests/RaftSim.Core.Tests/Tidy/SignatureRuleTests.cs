@@ -1,5 +1,3 @@
-using RaftSim.Tidy;
-
 namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>Proves with small bad types that every rule about compiled types can fail.</summary>

@@ -1,7 +1,6 @@
 using System.Reflection;
 using RaftSim.Server;
 using RaftSim.Simulation;
-using RaftSim.Tidy;
 
 namespace RaftSim.Core.Tests.Tidy;
 

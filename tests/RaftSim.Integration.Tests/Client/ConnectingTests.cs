@@ -4,7 +4,6 @@ using FsCheck.Xunit;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Client;
-using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 

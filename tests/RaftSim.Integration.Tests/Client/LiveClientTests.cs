@@ -11,7 +11,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>
-/// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/Nomad/run</c> has started them.
+/// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/compat/Nomad/run</c> has started them.
 /// </summary>
 public sealed class LiveClientTests : IDisposable
 {

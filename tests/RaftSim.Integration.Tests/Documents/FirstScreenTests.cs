@@ -1,19 +1,18 @@
 using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>
 /// Does what the README's first screen says, with the program that is built already, on free ports and with short simulations.
-/// tests/FirstScreen/run also builds and installs it.
+/// tests/e2e/FirstScreen/run also builds and installs it.
 /// </summary>
 public sealed partial class FirstScreenTests : IDisposable
 {
     private const string Run = "dotnet run --project src/RaftSim.Cli -- ";
 
-    private static readonly string _screen = string.Concat(Golden.Read("../../README.md").Split("\n## ")[1..3]);
+    private static readonly string _screen = string.Concat(Golden.Read("README.md").Split("\n## ")[1..3]);
 
     private static readonly string[] _commands = [.. Command().Matches(_screen).Select(static found => found.Value)];
 

@@ -1,12 +1,11 @@
 using System.Text.RegularExpressions;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the links between the documents.</summary>
 public sealed partial class LinkTests
 {
-    private static readonly IReadOnlyList<string> _files = Golden.Find("../..", "*");
+    private static readonly IReadOnlyList<string> _files = Golden.Find(".", "*");
 
     // Goal: every relative link leads to a file or folder of the repository, and its anchor to a heading.
     [Fact]

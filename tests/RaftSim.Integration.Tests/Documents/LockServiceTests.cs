@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation;
 

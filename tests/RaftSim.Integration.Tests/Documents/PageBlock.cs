@@ -1,5 +1,3 @@
-using RaftSim.Tidy;
-
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>A fenced block of a Markdown page.</summary>
@@ -11,10 +9,10 @@ namespace RaftSim.Integration.Tests.Documents;
 internal sealed record PageBlock(string Page, int Line, string Language, string Note, string Text)
 {
     /// <summary>The paths of all pages in the repository.</summary>
-    public static IReadOnlyList<string> Pages { get; } = Golden.Find("../..", "*.md");
+    public static IReadOnlyList<string> Pages { get; } = Golden.Find(".", "*.md");
 
     /// <summary>Returns the text of a page.</summary>
-    public static string Read(string page) => Golden.Read("../../" + page);
+    public static string Read(string page) => Golden.Read(page);
 
     /// <summary>Returns the blocks of a page.</summary>
     public static IReadOnlyList<PageBlock> Of(string page) => Of(page, Read(page));

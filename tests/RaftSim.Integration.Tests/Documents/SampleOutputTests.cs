@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using RaftSim.Tidy;
 using Xunit.Abstractions;
 
 namespace RaftSim.Integration.Tests.Documents;
@@ -151,7 +150,7 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
             string text = PageBlock.Read(page);
             Assert.Contains(old + "\n", text, StringComparison.Ordinal);
             Assert.NotEqual(old, renewed, StringComparer.Ordinal);
-            Golden.Check("../../" + page, text.Replace(old + "\n", renewed + "\n", StringComparison.Ordinal));
+            Golden.Check(page, text.Replace(old + "\n", renewed + "\n", StringComparison.Ordinal));
         }
     }
 

@@ -2,11 +2,9 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Data.Sqlite;
-using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
 using RaftSim.Simulation;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Examples;
 
@@ -23,7 +21,7 @@ public sealed class SqliteStoreTests
     // Goal: the example stays short enough to be read at once.
     [Fact]
     public void The_example_has_at_most_140_lines() => Assert.InRange(
-        Golden.Find("../../examples/sqlite", "*.cs").Sum(static file => Golden.Read($"../../examples/sqlite/{file}").Count('\n')),
+        Golden.Find("examples/sqlite", "*.cs").Sum(static file => Golden.Read($"examples/sqlite/{file}").Count('\n')),
         1,
         140);
 

@@ -1,7 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
-using RaftSim.Conformance;
 using RaftSim.DotNext;
 
 namespace RaftSim.Integration.Tests.Faults;

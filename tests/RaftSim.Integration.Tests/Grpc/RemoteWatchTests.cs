@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using RaftSim.Conformance;
 using RaftSim.Grpc;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;

@@ -84,6 +84,23 @@ internal static class Quick
         return new ServerHost(options, stateMachine);
     }
 
+    /// <summary>
+    /// Adds 1 to a <see cref="SumMachine"/> several times, each exactly once whichever server leads, and returns the index of the
+    /// last command. The session stays open, so that no entry follows.
+    /// </summary>
+    public static async Task<LogIndex> AddAsync(IOperator through, int times)
+    {
+        ClientSession session = await ClientSession
+            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).WaitAsync(SafetyNet);
+        LogIndex last = LogIndex.Zero;
+        for (int i = 0; i < times; i++)
+        {
+            last = (await session.ApplyWithIndexAsync(SumMachine.Add(1).Payload).WaitAsync(SafetyNet)).Index;
+        }
+
+        return last;
+    }
+
     /// <summary>Runs code that blocks on a thread of its own.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     public static Task<T> OnThreadAsync<T>(Func<T> work) => Task.Factory

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Formats.Tar;
 using System.Text;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Http;

@@ -8,10 +8,10 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Packs and unpacks archives of saved states, as other programs do.</summary>
 internal static class Archives
 {
-    /// <summary>Returns a file of tests/Stored.</summary>
+    /// <summary>Returns a file of tests/data/Stored.</summary>
     public static byte[] Stored(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Stored", name));
 
-    /// <summary>Extracts a file of tests/Stored into a folder.</summary>
+    /// <summary>Extracts a file of tests/data/Stored into a folder.</summary>
     public static async Task ExtractStoredAsync(string name, string folder)
     {
         await using GZipStream unzipped = new(new MemoryStream(Stored(name)), CompressionMode.Decompress);

@@ -2,7 +2,6 @@ using System.Text.Json;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -223,9 +222,9 @@ public sealed class BodyTests
     {
         Reply compact = await api.SendAsync("GET", path);
         Assert.Equal((status, "application/json"), (compact.Status, compact.ContentType));
-        Golden.Check($"Http/Golden/{name}.json", compact.Text);
+        Golden.Check($"tests/RaftSim.Integration.Tests/Http/Golden/{name}.json", compact.Text);
         Reply pretty = await api.SendAsync("GET", path + "?pretty");
         Assert.Equal((status, "application/json"), (pretty.Status, pretty.ContentType));
-        Golden.Check($"Http/Golden/{name}.pretty.json", pretty.Text);
+        Golden.Check($"tests/RaftSim.Integration.Tests/Http/Golden/{name}.pretty.json", pretty.Text);
     }
 }

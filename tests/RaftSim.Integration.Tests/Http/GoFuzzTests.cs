@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Http.Go;
 using RaftSim.Http.Nomad;

@@ -1,7 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;

@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
-using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Http.Lab;
 using RaftSim.Integration.Tests.Hosting;

@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;

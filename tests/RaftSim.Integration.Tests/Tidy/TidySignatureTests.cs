@@ -1,6 +1,5 @@
 using RaftSim.Http;
 using RaftSim.Runtime;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Tidy;
 

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Reflection;
-using RaftSim.Tidy;
 
 namespace RaftSim.Integration.Tests.Tidy;
 
@@ -46,15 +45,15 @@ public sealed class TidySurfaceTests
     // Returns the words in backticks of the section.
     private static string[] ListedTypes() =>
     [
-        .. Golden.Read("../../docs/LIBRARY.md").Split("\n## ")
+        .. Golden.Read("docs/LIBRARY.md").Split("\n## ")
             .Single(static section => section.StartsWith("Types\n", StringComparison.Ordinal))
             .Split('`').Where(static (_, index) => index % 2 == 1),
     ];
 
     private static PublicType[] PublicTypes() =>
     [
-        .. from list in Golden.Find("../../src", "PublicAPI.Shipped.txt")
-           let shipped = Golden.Read("../../src/" + list).Split('\n').Select(static line => line.Split('<')[0]).ToArray()
+        .. from list in Golden.Find("src", "PublicAPI.Shipped.txt")
+           let shipped = Golden.Read("src/" + list).Split('\n').Select(static line => line.Split('<')[0]).ToArray()
            from type in Assembly.Load(list.Split('/')[0]).GetExportedTypes()
            select new PublicType(
                type.Name.Split('`')[0],

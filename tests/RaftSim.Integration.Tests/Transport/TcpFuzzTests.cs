@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Transport;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Simulated;
-using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;

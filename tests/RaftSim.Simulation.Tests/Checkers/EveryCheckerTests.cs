@@ -15,8 +15,7 @@ public sealed class EveryCheckerTests
     {
         IReadOnlyList<IChecker> checkers = new SimWorld(seed: 1).Checkers.All;
         Regex expects = new(@"\b(Caught|Judge)\(|\bViolation\b|ViolationException|FailedException");
-        string[] tests =
-            [.. Sources("tests/RaftSim.Simulation.Tests").Select(File.ReadAllText).Where(text => expects.IsMatch(text))];
+        string[] tests = [.. Sources("tests/RaftSim.Simulation.Tests").Where(text => expects.IsMatch(text))];
         string[] names = Names();
         Assert.Subset(names.Concat(Watchers).ToHashSet(), checkers.Select(checker => checker.Name).ToHashSet());
         Assert.All(names, name =>
@@ -30,23 +29,11 @@ public sealed class EveryCheckerTests
     private static string[] Names() =>
     [
         .. Regex.Matches(
-                string.Concat(Sources("src/RaftSim.Simulation").Select(File.ReadAllText)),
+                string.Concat(Sources("src/RaftSim.Simulation")),
                 """(?:new ViolationException\(|\bFail\(|\bnew\(|\bName =>?)\s*"(?<name>[a-z-]+)""" + "\"",
-                RegexOptions.ExplicitCapture,
-                TimeSpan.FromMinutes(1))
+                RegexOptions.ExplicitCapture)
             .Select(match => match.Groups["name"].Value).Except(Watchers),
     ];
 
-    private static IEnumerable<string> Sources(string folder)
-    {
-        string root = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(root, "RaftSim.sln")))
-        {
-            root = Path.GetDirectoryName(root)!;
-        }
-
-        return Directory.EnumerateFiles(Path.Combine(root, folder), "*.cs", SearchOption.AllDirectories)
-            .Where(file => !file.Contains("/obj/", StringComparison.Ordinal) && !file.Contains("/bin/", StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal);
-    }
+    private static IEnumerable<string> Sources(string folder) => SourceTree.Files(folder).Select(Golden.Read);
 }

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Simulation.Crashes;
 using Xunit.Abstractions;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using RaftSim.Conformance;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Machines;

@@ -1,5 +1,4 @@
 using RaftSim.Autopilot;
-using RaftSim.Conformance;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Ending;

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 

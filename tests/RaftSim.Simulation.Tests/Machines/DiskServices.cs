@@ -1,5 +1,4 @@
 using System.Buffers;
-using RaftSim.Conformance;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Machines;

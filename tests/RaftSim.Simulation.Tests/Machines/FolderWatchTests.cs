@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Simulation.Tests.Machines;

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Machines;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Nomad;

@@ -3,7 +3,7 @@ using static System.FormattableString;
 
 namespace RaftSim.Simulation.Tests.Recordings;
 
-/// <summary>Writes the tables of tests/WhatIf/README.md that show recorded times beside predicted ones.</summary>
+/// <summary>Writes the tables of tests/compat/WhatIf/README.md that show recorded times beside predicted ones.</summary>
 internal static class ComparisonTable
 {
     private static readonly (StoryEventKind Kind, string Title)[] _columns =

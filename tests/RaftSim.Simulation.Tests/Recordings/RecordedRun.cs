@@ -4,7 +4,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Recordings;
 
-/// <summary>One run of a real cluster, in the format of tests/WhatIf/README.md, and the question that describes it.</summary>
+/// <summary>One run of a real cluster, in the format of tests/compat/WhatIf/README.md, and the question that describes it.</summary>
 internal sealed partial class RecordedRun
 {
     /// <summary>The time of a question at which second 0 of a recording is.</summary>

@@ -1,13 +1,10 @@
-using RaftSim.Conformance;
-using RaftSim.Tidy;
-
 namespace RaftSim.Simulation.Tests.Recordings;
 
-/// <summary>What-if predicts what real clusters did: the recordings of tests/WhatIf.</summary>
+/// <summary>What-if predicts what real clusters did: the recordings of tests/compat/WhatIf.</summary>
 public sealed class RecordingTests
 {
-    private const string Stored = "../WhatIf/recordings";
-    private const string Page = "../WhatIf/README.md";
+    private const string Stored = "tests/data/WhatIf/recordings";
+    private const string Page = "tests/compat/WhatIf/README.md";
 
     // Goal: for every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
     // their README has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.

@@ -1,5 +1,4 @@
 using System.Reflection;
-using RaftSim.Conformance;
 using Xunit.Sdk;
 
 namespace RaftSim.Simulation.Tests.Scripts;

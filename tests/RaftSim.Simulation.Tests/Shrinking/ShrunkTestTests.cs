@@ -1,5 +1,4 @@
 using RaftSim.Simulation.Shrinking;
-using RaftSim.Tidy;
 
 namespace RaftSim.Simulation.Tests.Shrinking;
 
@@ -30,7 +29,7 @@ public sealed class ShrunkTestTests
         };
         DecisionLog log = new();
         SimulationResult result = few.Run(decisions: log).RequireSuccess();
-        Golden.Check("Worlds/Seed708Tests.cs", new ShrunkRun(few, result, log.Entries, null).ToTest());
+        Golden.Check("tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs", new ShrunkRun(few, result, log.Entries, null).ToTest());
     }
 
     // Goal: a world without swarm settings is written with its faults and workload.

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Storage;

@@ -1,5 +1,3 @@
-using RaftSim.Conformance;
-
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>

@@ -1,6 +1,5 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftSim.Conformance;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Stories;

@@ -1,6 +1,5 @@
 using System.Buffers;
 using RaftSim.Autopilot;
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 

@@ -1,4 +1,3 @@
-using RaftSim.Conformance;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using Xunit.Abstractions;

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
 /// A model of a Nomad cluster, as the stage of a question. It has Nomad's elections, gossip and autopilot, but no disks, no
-/// bytes and no checkers. docs/WHAT_IF.md lists its rules, and tests/WhatIf compares it with recordings.
+/// bytes and no checkers. docs/WHAT_IF.md lists its rules, and tests/compat/WhatIf compares it with recordings.
 /// </summary>
 internal sealed class NomadStage : Stage
 {

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftSim.Conformance;
 using RaftSim.Http;
 using RaftSim.Http.Access;
 using RaftSim.Http.Access.Policies;

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftSim.Autopilot;
 using RaftSim.Server;
-using RaftSim.Tidy;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
@@ -74,7 +73,7 @@ internal sealed class Transcript : ScriptedCluster
         _sent.Clear();
     }
 
-    public void Check(string name) => Golden.Check($"Scripts/Transcripts/{name}.txt", _text.ToString(1, _text.Length - 1));
+    public void Check(string name) => Golden.Check($"tests/RaftSim.Simulation.Tests/Scripts/Transcripts/{name}.txt", _text.ToString(1, _text.Length - 1));
 
     private static string List<T>(IEnumerable<T> items) => $"[{string.Join(", ", items)}]";
 

@@ -1,0 +1,39 @@
+using RaftSim.Cli.Commands;
+using RaftSim.Simulation;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>The lists of <c>raftsim help</c> agree with the code.</summary>
+public sealed class HelpListTests
+{
+    // Goal: faults and states are described as in their own documentation.
+    [Theory]
+    [InlineData("faults", "Faults/FaultKind.cs", typeof(FaultKind))]
+    [InlineData("states", "Runs/States/SimState.cs", typeof(SimState))]
+    public void A_list_is_generated_from_its_comments(string list, string file, Type type)
+    {
+        string[] comments = Golden.Read($"src/RaftSim.Simulation/{file}").Split("<summary>")[2..];
+
+        Assert.Equal(Enum.GetNames(type).Length, comments.Length);
+        Golden.Check($"src/RaftSim.Cli/Help/{list}.txt", string.Concat(Enum.GetNames(type).Zip(comments, Line)));
+
+        static string Line(string name, string comment)
+        {
+            string[] words = comment.Split("</summary>")[0].Split([" ", "\n", "///"], StringSplitOptions.RemoveEmptyEntries);
+            return $"{FaultCounts.Kebab(name)} {string.Join(' ', words)}\n";
+        }
+    }
+
+    // Goal: every checker that can fail a seed can be looked up. Four only gather facts for the others.
+    [Fact]
+    public async Task Every_checker_is_described()
+    {
+        Assert.All(
+            SimWorld.Swarm(1).Checkers.All
+                .Where(static one => one.Name is not ("states" or "registry" or "times" or "autopilot")),
+            static checker => Assert.Single(HelpLists.Find(checker.Name)["checkers"]));
+        (string text, _) = await InProcess.EndAsync(0, ".", null, "help", "exactly-once");
+        Assert.EndsWith(
+            "Checkers:\n  exactly-once  Fails when a command is applied at two indexes.\n", text, StringComparison.Ordinal);
+    }
+}

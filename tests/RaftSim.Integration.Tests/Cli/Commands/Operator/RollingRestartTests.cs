@@ -1,0 +1,248 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using RaftSim.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests the decisions of <c>raftsim operator rolling-restart</c>. tests/e2e/RollingRestart uses real processes.</summary>
+public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly CancellationTokenSource _interruption = new();
+    private readonly RestartingCluster _cluster;
+
+    public RollingRestartTests() => _cluster = new(_folder.Path);
+
+    private string Steps => string.Join(' ', _cluster.Steps);
+
+    public Task InitializeAsync() => _cluster.StartAsync(3);
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    public void Dispose()
+    {
+        _interruption.Dispose();
+        _folder.Dispose();
+    }
+
+    // Goal: followers come first, and the leader last after a transfer, also from a release that has no start time.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_leader_is_restarted_last(bool isOld)
+    {
+        Array.ForEach(_cluster.Servers, server => server.IsOld = isOld);
+        _cluster.Restarted = static server => server.IsOld = server.Name is "s3" && server.IsOld;
+
+        Assert.Equal($"""
+            s2: running echo s2 >> restarts
+            s2: back after 3s with version 0.2.0: healthy, caught up, voting
+            s3: running echo s3 >> restarts
+            s3: back after 3s with version {(isOld ? "0.1.0" : "0.2.0")}: healthy, caught up, voting
+            s1: transferring leadership to s2
+            s1: running echo s1 >> restarts
+            s1: back after 3s with version 0.2.0: healthy, caught up, voting
+            3 servers were restarted.
+
+            """, await RunAsync(0, ""));
+        Assert.Equal("s2 s3 to:s2 s1", Steps);
+    }
+
+    // Goal: a server that reports no start counts as restarted once it reports one, but not while its port stays open.
+    [Theory]
+    [InlineData(true, 0, "1 server was restarted")]
+    [InlineData(false, 1, "s2 has not restarted")]
+    public async Task A_restart_needs_proof_also_without_metrics(bool isUpgraded, int exit, string text)
+    {
+        (_cluster.HasMetrics, _cluster.Servers[1].IsOld) = (false, true);
+        _cluster.Restarted = server => server.IsOld = !isUpgraded;
+        Assert.Contains(text, await RunAsync(exit, "s2"), StringComparison.Ordinal);
+    }
+
+    // Goal: a server that becomes the leader during the run waits until the end.
+    [Fact]
+    public async Task The_order_follows_the_leader()
+    {
+        _cluster.Restarted = server => _cluster.Leader = server.Name is "s2" ? "s3" : _cluster.Leader;
+        await RunAsync(0, "");
+        Assert.Equal("s2 s1 to:s1 s3", Steps);
+    }
+
+    // Goal: servers are chosen and skipped by name, id or Raft address, with or without their HTTP address.
+    [Fact]
+    public async Task Only_the_chosen_servers_are_restarted()
+    {
+        RestartingServer[] all = _cluster.Servers;
+        await RunAsync(0, $"id-s3=127.0.0.1:{all[2].Port} {all[1].Address} s1.eu.west -skip s1");
+        Assert.Equal("s3 s2", Steps);
+    }
+
+    // Goal: a dry run prints the steps and changes nothing. An address that was only guessed is first asked without the token.
+    [Fact]
+    public async Task A_dry_run_changes_nothing()
+    {
+        string[] lines = (await RunAsync(0, "-dry-run -token hush")).Split('\n');
+
+        int port = _cluster.Servers[1].Port;
+        Assert.Equal($"s2: would run echo s2 >> restarts, and wait until it is back at http://127.0.0.1:{port}", lines[0]);
+        Assert.Equal("s1: would transfer leadership to s2", lines[2]);
+        Assert.False(File.Exists(Path.Combine(_folder.Path, "restarts")));
+        Assert.Equal(("s2", "/v1/status/peers", ""), _cluster.Requests.First(static request => request.Server is "s2"));
+        Assert.Contains(("s2", "/v1/agent/self", "hush"), _cluster.Requests);
+    }
+
+    // Goal: nothing is restarted while the cluster cannot lose a server, or an argument is wrong.
+    [Theory]
+    [InlineData("unhealthy", "", "after 2s, s3 is not healthy")]
+    [InlineData("unhealthy", "s2", "after 2s, s3.eu.west is not healthy")]
+    [InlineData("unhealthy", "-dry-run", "s3 is not healthy")]
+    [InlineData("behind", "", "s3 has not caught up with the leader")]
+    [InlineData("silent", "", "and this one as s3=HTTP_ADDRESS")]
+    [InlineData("no vote", "", "the cluster cannot lose a voter, because it has only 2; --allow-outage")]
+    [InlineData("removed", "", "restarted: the cluster cannot lose a voter")]
+    [InlineData("removed", "-allow-outage s1 s2 s3", "\"s3\": no such server")]
+    [InlineData("", "s2=FIRST", "is s1, not s2")]
+    [InlineData("", "s2 id-s2", "s2 must be named only once")]
+    [InlineData("", "-skip s2,s9", "\"s9\": no such server")]
+    [InlineData("", "-tls-upgrade", "--tls-upgrade: needs --ca-cert")]
+    [InlineData("", "-token hush -insecure s1=FIRST", "if the server has no TLS yet, add --tls-upgrade")]
+    public async Task An_unsafe_start_is_refused(string fault, string arguments, string reason)
+    {
+        Break(_cluster.Servers[2], fault);
+
+        string line = await RunAsync(1, arguments);
+
+        Assert.StartsWith("error: nothing was restarted: ", line, StringComparison.Ordinal);
+        Assert.Contains(reason, line, StringComparison.Ordinal);
+        Assert.Empty(Steps);
+    }
+
+    // Goal: a server without a vote needs no majority. Two voters and a token without TLS are accepted on request.
+    [Theory]
+    [InlineData("no vote", "s3", "s3")]
+    [InlineData("removed", "-allow-outage", "s2 to:s2 s1")]
+    [InlineData("", "-insecure s1=FIRST", "to:s2 s1")]
+    [InlineData("", "-insecure -token hush -tls-upgrade s1=FIRST", "to:s2 s1")]
+    public async Task A_safe_or_accepted_start_goes_ahead(string fault, string arguments, string steps)
+    {
+        Break(_cluster.Servers[2], fault);
+        await RunAsync(0, arguments);
+        Assert.Equal(steps, Steps);
+    }
+
+    // Goal: the run stops at a server that is not fully back. Once it is, the printed option continues the run.
+    [Theory]
+    [InlineData("not restarted", "after 2s, s3 has not restarted")]
+    [InlineData("silent", "Unexpected response code: 500")]
+    [InlineData("unhealthy", "s3 is not healthy")]
+    [InlineData("behind", "s3 has not caught up")]
+    [InlineData("no vote", "s3 does not vote again")]
+    [InlineData("removed", "s3 is not in the Raft configuration")]
+    [InlineData("Ctrl+C", "interrupted")]
+    public async Task The_run_stops_at_a_server_that_is_not_back(string fault, string reason)
+    {
+        _cluster.Restarted = server => Break(server, server.Name is "s3" ? fault : "");
+
+        string line = await RunAsync(1, "");
+
+        Assert.StartsWith("error: stopped at s3: ", line, StringComparison.Ordinal);
+        Assert.Contains(reason, line, StringComparison.Ordinal);
+        Assert.EndsWith(". To continue, repeat the command with --skip s2\n", line, StringComparison.Ordinal);
+        Assert.Equal("s2 s3", Steps);
+
+        _cluster.Servers[2] = new("s3", _cluster.Servers[2].Port);
+        _cluster.Restarted = static _ => { };
+        await RunAsync(0, "--skip s2");
+        Assert.Equal("s2 s3 s3 to:s2 s1", Steps);
+    }
+
+    // Goal: a leader that cannot transfer its leadership is not restarted.
+    [Fact]
+    public async Task A_failed_transfer_stops_the_run()
+    {
+        _cluster.RefusesTransfers = true;
+        Assert.Contains("stopped at s1: s1 still leads after 3 transfers", await RunAsync(1, ""), StringComparison.Ordinal);
+        Assert.Equal("s2 s3 to:s2 to:s2 to:s2", Steps);
+    }
+
+    // Goal: a program that cannot be run is refused before anything is restarted. On Windows only the shell can find that out.
+    [TheoryOn(Systems.Unix)]
+    [InlineData("./none", "COMMAND \"./none\": must be a program, or a line for the shell")]
+    [InlineData("./text", "COMMAND \"./text\": must be executable")]
+    public async Task A_wrong_program_is_refused(string command, string reason)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "text"), "");
+        Assert.Contains(reason, await RunAsync(1, "", command), StringComparison.Ordinal);
+    }
+
+    // Goal: a command that fails, and a wrong timeout, are reported by their cause.
+    [Theory]
+    [InlineData("", "stopped at s2: echo s2 && exit 7 failed with exit code 7")]
+    [InlineData("-timeout 0s", "--timeout \"0s\": must be a positive duration")]
+    public async Task A_wrong_command_is_reported(string arguments, string reason) =>
+        Assert.Contains(reason, await RunAsync(1, arguments, "echo $1 && exit 7"), StringComparison.Ordinal);
+
+    // Goal: a command that hangs is reported, and left running.
+    [Fact]
+    public async Task A_command_that_hangs_is_reported()
+    {
+        string line = await RunAsync(1, "-timeout 1s", $"{ShellLines.Forever} && echo $1");
+
+        Assert.Contains("did not end within 1s, and still runs as process ", line, StringComparison.Ordinal);
+        using Process command = Process.GetProcessById(int.Parse(line.Split("as process ")[1].Split('.')[0], provider: null));
+        command.Kill(entireProcessTree: true);
+        await command.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+    }
+
+    // Goal: a real server reports a start time that stays the same while it runs, and differs from that of the next start.
+    [Fact]
+    public async Task A_server_reports_its_start()
+    {
+        HashSet<string> times = [];
+        for (int starts = 1; starts <= 2; starts++)
+        {
+            await using ServerHost host = Quick.Alone(new SumMachine());
+            await host.StartAsync();
+            await using ApiServer api = await ApiServer.StartAsync(host);
+            for (int i = 0; i < 2; i++)
+            {
+                Reply self = await api.SendAsync("GET", "/v1/agent/self");
+                times.Add(JsonNode.Parse(self.Bytes)!["config"]!["RaftSim"]!["StartTime"]!.GetValue<string>());
+            }
+
+            Assert.Equal(starts, times.Count);
+        }
+    }
+
+    private void Break(RestartingServer server, string fault)
+    {
+        server.Starts -= fault is "not restarted" ? 1 : 0;
+        server.Answers = fault is not "silent";
+        server.IsHealthy = fault is not "unhealthy";
+        server.Applied -= fault is "behind" ? 1 : 0;
+        server.Votes = fault is not "no vote";
+        server.IsInRaft = fault is not "removed";
+        if (fault is "Ctrl+C")
+        {
+            _interruption.Cancel();
+        }
+    }
+
+    // Returns the output of a run that succeeds, and the error of one that fails.
+    private async Task<string> RunAsync(int exit, string arguments, string command = RestartingCluster.Command)
+    {
+        string first = $"127.0.0.1:{_cluster.Servers[0].Port}";
+        string timeout = arguments.Contains("-timeout", StringComparison.Ordinal) ? "" : "-timeout 2s";
+        string[] words = $"-address http://{first} {timeout} {arguments.Replace("FIRST", first, StringComparison.Ordinal)}"
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        CancellationToken interrupted = _interruption.IsCancellationRequested ? CancellationToken.None : _interruption.Token;
+        (string output, string error) =
+            await InProcess.EndAsync(exit, _folder.Path, With, ["operator", "rolling-restart", command, .. words]);
+        return exit == 0 ? output : error;
+
+        Terminal With(Terminal terminal) => terminal with { Time = _cluster, CatchInterruption = () => interrupted };
+    }
+}

@@ -1,0 +1,202 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using RaftSim.Cli;
+using RaftSim.Cli.Commands.Status;
+using RaftSim.Client;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests what <c>raftsim status</c> makes of answers like Nomad's.</summary>
+public sealed class StatusScreenTests
+{
+    // Goal: with 25 servers, the failing ones come first with their causes, and the rest are summed up.
+    [Fact]
+    public void Failing_servers_come_first()
+    {
+        FakeServer[] servers = [.. Enumerable.Range(1, 25).Select(static i => new FakeServer($"n{i}"))];
+        servers[19] = servers[19] with { Status = "failed", IsHealthy = false };
+        servers[8] = servers[8] with { Status = "failed", IsHealthy = false };
+        servers[4] = servers[4] with { LastContact = "1.5s", IsHealthy = false };
+        servers[24] = servers[24] with { IsVoter = false, Build = "1.12.0" };
+        Assert.Equal(
+            """
+            Degraded: 3 of 25 servers not healthy (2 failed, 1 no-contact)
+            Leader     n1 at id-n1:1
+            Voters     21 of 24 healthy, 13 needed: failure tolerance 8
+            Upgrade    the versions differ: 24 on 1.11.3, 1 on 1.12.0
+            Autopilot  will remove n9, n20, if enough voters remain
+                       n25 may be promoted after 10s of health
+
+            Server                              Role       Version  Health      Lag  Contact
+            n9                                  voter      1.11.3   failed      10   -
+            n20                                 voter      1.11.3   failed      10   -
+            n5                                  voter      1.11.3   no-contact  10   1.5s
+            n1                                  leader     1.11.3   healthy     0    39ms
+            n2, n3, n4, n6, n7, n8 and 14 more  voter      1.11.3   healthy     0    39ms
+            n25                                 non-voter  1.12.0   healthy     0    39ms
+
+            Next       Start or reconnect n9, n20. To remove a server for good:
+                       raftsim server force-leave n9
+                       Check the process, network and disk of n5.
+
+            """,
+            Screen(AnswersOf(servers)));
+    }
+
+    // Goal: whatever the names and states of the servers, the status fits into 23 lines of 80 columns.
+    [Fact]
+    public void Any_cluster_fits_on_one_screen()
+    {
+        Random random = new(1);
+        for (int run = 0; run < 40; run++)
+        {
+            string prefix = new('n', random.Next(1, 90));
+            FakeServer[] servers =
+            [
+                .. Enumerable.Range(1, random.Next(1, 60)).Select(i => new FakeServer($"{prefix}{i}")
+                {
+                    Status = random.GetItems(["alive", "alive", "failed", "left", null], 1)[0],
+                    IsHealthy = random.Next(3) > 0,
+                    IsVoter = random.Next(3) > 0,
+                    IsInRaft = i == 1 || random.Next(9) > 0,
+                    LastTerm = random.Next(3),
+                    Build = $"1.{random.Next(9)}.0-a-very-long-name-of-a-build+ent",
+                }),
+            ];
+            StatusAnswers answers = AnswersOf(servers);
+            string[] lines = Screen(run % 4 > 0 ? answers : answers with { Leader = "", Health = null }).TrimEnd().Split('\n');
+            Assert.InRange(lines.Length, 4, 23);
+            Assert.All(lines, static line => Assert.True(line.Length <= 80, line));
+        }
+    }
+
+    // Goal: -verbose and -json leave out no server.
+    [Fact]
+    public void The_long_forms_list_every_server()
+    {
+        FakeServer[] servers = [.. Enumerable.Range(1, 30).Select(static i => new FakeServer($"n{i}"))];
+        string whole = Screen(AnswersOf(servers), isWhole: true);
+        Assert.All(servers, server => Assert.Contains($"  {server.Id}\n", whole, StringComparison.Ordinal));
+        JsonNode json = JsonNode.Parse(StatusJson.Of(new(AnswersOf(servers))))!;
+        Assert.Equal(
+            ("healthy", 14, 30), ($"{json["Verdict"]}", (int)json["FailureTolerance"]!, json["Servers"]!.AsArray().Count));
+    }
+
+    // Goal: a token that may only read operator gets the same status as a management token.
+    [Fact]
+    public void The_health_report_is_enough()
+    {
+        StatusAnswers answers = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
+        Assert.Equal(Screen(answers), Screen(answers with { Raft = null, Members = null }));
+    }
+
+    // Goal: the advice names a replaced server by its address, because its name also means its successor.
+    [Fact]
+    public void A_replaced_server_is_named_by_its_address() => Assert.Contains(
+        "raftsim server force-leave old:1\n",
+        Screen(AnswersOf(new("n1"), new("n2"), new("n2") { Id = "old", Status = "failed", IsHealthy = false })),
+        StringComparison.Ordinal);
+
+    // Goal: a cluster that is healthy only because its failed server was removed says what that means.
+    [Fact]
+    public void A_removed_server_is_not_forgotten()
+    {
+        string screen = Screen(AnswersOf(new("n1"), new("n2"), new("n3") { IsInRaft = false, Status = "left" }));
+        Assert.StartsWith("Healthy: 2 servers, 2 voters, but no voter may fail\n", screen, StringComparison.Ordinal);
+        Assert.Contains("To survive a failure, start n3 again", screen, StringComparison.Ordinal);
+    }
+
+    // Goal: plans that differ only in the server and its waiting time share a line, and an upgrade says what it waits for.
+    [Fact]
+    public void Equal_plans_share_a_line()
+    {
+        StatusAnswers answers = AnswersOf(new("n1"), new("n2"), new("n3")) with
+        {
+            Explanation = JsonFields.Parse("""
+                {"Problem":"","Servers":[
+                  {"ID":"id-n2","Name":"n2.global","Outlook":"will promote n2.global in the next round: healthy for 11s"},
+                  {"ID":"id-n3","Name":"n3.global","Outlook":"will promote n3.global in the next round: healthy for 12s"}]}
+                """),
+        };
+        JsonFields upgrade = JsonFields.Parse("""{"Upgrade":{"Status":"await-new-servers","TargetVersion":"2.0.0"}}""");
+        answers = answers with { Health = answers.Health! with { Json = upgrade } };
+        Assert.Contains(
+            "Upgrade    to 2.0.0: autopilot waits for more new servers\n"
+                + "Autopilot  will promote n2, n3 in the next round: healthy for 11s\n",
+            Screen(answers), StringComparison.Ordinal);
+    }
+
+    // Goal: no answer of a server makes the command fail.
+    [Fact]
+    public void Malformed_answers_do_no_harm()
+    {
+        FakeServer[] servers = [new("n1"), new("n2") { Status = "failed", IsHealthy = false }];
+        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([RepliesOf(servers)], text =>
+        {
+            StatusAnswers answers = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
+            _ = Screen(answers);
+            return answers.Raft is null ? "no configuration" : null;
+        });
+    }
+
+    private static string Screen(StatusAnswers answers, bool isWhole = false)
+    {
+        using StringWriter text = new(CultureInfo.InvariantCulture) { NewLine = "\n" };
+        new StatusScreen(new Terminal { Out = text, Error = text, Folder = "." }, isWhole).Print(new(answers));
+        return text.ToString();
+    }
+
+    // The first server leads.
+    private static StatusAnswers AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
+
+    private static StatusAnswers Read(FakeServer[] servers, string replies)
+    {
+        ApiReply all = new(200, "", replies);
+        return new()
+        {
+            Leader = $"{servers[0].Id}:1",
+            Peers = [.. servers.Where(static server => server.IsInRaft).Select(static server => $"{server.Id}:1")],
+            Raft = all.TryRead(static json => RaftConfiguration.Read(json["Raft"])),
+            Health = all.TryRead(ClusterHealth.Read),
+            Members = all.TryRead(MemberList.Read),
+            Settings = all.TryRead(AutopilotConfiguration.Read),
+        };
+    }
+
+    private static string RepliesOf(FakeServer[] servers)
+    {
+        FakeServer[] peers = [.. servers.Where(static server => server.IsInRaft)];
+        return new JsonObject
+        {
+            ["Raft"] = new JsonObject { ["Servers"] = new JsonArray([.. peers.Select(Peer)]) },
+            ["Servers"] = new JsonArray([.. peers.Select(Peer)]),
+            ["ServerName"] = servers[0].Name,
+            ["Members"] = new JsonArray([.. servers.Where(static server => server.Status is not null).Select(Member)]),
+            ["LastContactThreshold"] = "200ms", ["ServerStabilizationTime"] = "10s", ["CleanupDeadServers"] = true,
+        }.ToJsonString();
+
+        JsonObject Peer(FakeServer server) => new()
+        {
+            ["ID"] = server.Id,
+            ["Name"] = $"{server.Name}.global",
+            ["Address"] = $"{server.Id}:1",
+            ["Leader"] = server == servers[0],
+            ["Voter"] = server.IsVoter,
+            ["Version"] = server.Build,
+            ["SerfStatus"] = server.Status ?? "left",
+            ["Healthy"] = server.IsHealthy,
+            ["LastTerm"] = server.LastTerm,
+            ["LastIndex"] = server.IsHealthy ? 100 : 90,
+            ["LastContact"] = server.LastContact,
+        };
+
+        static JsonObject Member(FakeServer server) => new()
+        {
+            ["Name"] = $"{server.Name}.global",
+            ["Addr"] = server.Id,
+            ["Status"] = server.Status,
+            ["Tags"] = new JsonObject { ["id"] = server.Id, ["port"] = "1", ["build"] = server.Build, ["region"] = "global" },
+        };
+    }
+}

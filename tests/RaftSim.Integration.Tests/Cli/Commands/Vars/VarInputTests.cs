@@ -1,0 +1,123 @@
+using System.Text;
+using RaftSim.Cli;
+using RaftSim.Cli.Commands.Vars;
+using RaftSim.Client;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests what the <c>var</c> commands make of arguments, files and the standard input.</summary>
+public sealed class VarInputTests : IDisposable
+{
+    private const string Hcl = "path = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";
+
+    private readonly TemporaryFolder _folder = new();
+
+    public VarInputTests()
+    {
+        File.WriteAllText(Path.Combine(_folder.Path, "a.hcl"), Hcl);
+        File.WriteAllText(Path.Combine(_folder.Path, "WIDE.HCL"), Hcl.ReplaceLineEndings("\r\n"), Encoding.Unicode);
+        File.WriteAllText(Path.Combine(_folder.Path, "a.txt"), Hcl, Encoding.UTF8);
+        File.WriteAllText(Path.Combine(_folder.Path, "a.json"), """{"path":"a","Items":{"k":"v"}}""", Encoding.UTF8);
+        File.WriteAllText(Path.Combine(_folder.Path, "value"), "x\r\n", Encoding.UTF8);
+        File.WriteAllBytes(Path.Combine(_folder.Path, "large"), new byte[2 << 20]);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: each way to give a variable sends its items, and the index only if it belongs to this path.
+    [Theory]
+    [InlineData("/a/ k=v=w e= at=\\@x", "a?cas=0", "k=v=w at=@x")]
+    [InlineData("a k=@value -force i=-", "a", "k=\ufeffx\r\n i={\"Items\":{\"s\":\"t\"}}")]
+    [InlineData("-check-index 3 a -", "a?cas=3", "s=t")]
+    [InlineData("@a.hcl t= n=1", "a?cas=7", "k=é n=1")]
+    [InlineData("b @WIDE.HCL", "b?cas=0", "k=é t= x\n")]
+    [InlineData("-in=hcl a @a.txt t=", "a?cas=7", "k=é")]
+    [InlineData("-force true @a.json", "true", "k=v")]
+    public async Task Arguments_become_a_request(string arguments, string target, string items)
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
+        using StringReader input = new("""{"Items":{"s":"t"}}""");
+
+        await InProcess.EndAsync(
+            0, _folder.Path, terminal => terminal with { In = input }, ["var", "put", server.Option, .. arguments.Split(' ')]);
+
+        string[] request = Assert.Single(server.Requests).Split(' ', 3);
+        Assert.Equal("/v1/var/" + target, request[1]);
+        Assert.Equal(
+            items, string.Join(' ', VarInput.Parse(request[2], isHcl: false).Items!.Select(one => $"{one.Key}={one.Value}")));
+    }
+
+    // Goal: a mistake gets one line with the value and the rule, and nothing is sent.
+    [Theory]
+    [InlineData("put a", "variable \"a\": must have an item")]
+    [InlineData("put a k", "\"k\": must be KEY=VALUE")]
+    [InlineData("put a k=1 k=2", "item \"k\": must be given only once")]
+    [InlineData("put a k=- l=-", "can be read only once")]
+    [InlineData("put a k=@none", "file none: Could not find")]
+    [InlineData("put a k=@WIDE.HCL", "@WIDE.HCL: must be text in UTF-8")]
+    [InlineData("put a k=@large", "@large: is too large")]
+    [InlineData("put @a.txt", "@a.txt: must end with .hcl or .json")]
+    [InlineData("put -in json @a.txt", "@a.txt: line 1, column 1: expected JSON")]
+    [InlineData("put - k=v", "the specification has no path")]
+    [InlineData("put -check-index -1 a k=v", "-check-index \"-1\": must be a whole number")]
+    [InlineData("put -froce a k=v", "did you mean \"--force\"?")]
+    [InlineData("get a/../b", "path \"a/../b\": must be 1 to 128")]
+    [InlineData("get -out xml a", "-out \"xml\": must be table, json, hcl or none")]
+    [InlineData("get -out go-template -template x a", "templates are not supported")]
+    [InlineData("list -filter x", "filters are not supported")]
+    [InlineData("purge -namespace * a", "only var list takes the wildcard")]
+    [InlineData("lock -ttl 15 a true", "-ttl \"15\": must be a positive duration")]
+    [InlineData("lock a @a.hcl", "needs a command")]
+    public async Task A_mistake_is_refused_before_any_request(string command, string expected)
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
+        string[] words = command.Split(' ');
+
+        string line = await InProcess.FailAsync(_folder.Path, null, ["var", words[0], server.Option, .. words[1..]]);
+
+        Assert.Contains(expected, line, StringComparison.Ordinal);
+        Assert.Empty(server.Requests);
+    }
+
+    // Goal: help needs none of the arguments that a command requires.
+    [Theory]
+    [InlineData("var lock -h")]
+    [InlineData("server force-leave --help")]
+    public async Task Help_needs_no_arguments(string command) => Assert.Contains(
+        "Usage: ", (await InProcess.EndAsync(0, _folder.Path, null, command.Split(' '))).Out, StringComparison.Ordinal);
+
+    // Goal: a specification is refused in one line, or both printed forms of it read back with exactly the same items.
+    [Theory]
+    [InlineData(true, Hcl, "items = { \"a b\" = \"\\xc3\\xa9\\U0001F600\\101 ${ \"\\n\" } \\x24{\", \"true\" = 1 }")]
+    [InlineData(false, """{"Path":"a","Items":{"k":"${\"\u0000\u2028","":"\ud83d\ude00"}}""", """{"Lock":{"TTL":"15s"}}""")]
+    public void Any_specification_is_read_or_refused(bool isHcl, string first, string second) =>
+        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 1_500, LineMax = 1_500 }.Texts([first, second], text =>
+        {
+            VarData read;
+            try
+            {
+                // Text from a file has no half of a surrogate pair.
+                read = VarInput.Parse(Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)), isHcl);
+            }
+            catch (FormatException e)
+            {
+                return CommandLine.LineOf(e.Message);
+            }
+
+            Assert.Equal(Items(read), Items(VarInput.Parse(VarText.Hcl(read), isHcl: true)));
+            Assert.Equal(Items(read), Items(VarInput.Parse(VarText.Json(read, "  "), isHcl: false)));
+            return null;
+        });
+
+    // Goal: escapes in HCL mean bytes and characters as in Go, and nothing within ${ }.
+    [Fact]
+    public void Escapes_are_read_exactly() => Assert.Equal(
+        "é😀A\n${\\n}", VarInput.Parse("""items { k = "\xc3\251\U0001F600\u0041\n${\n}" }""", isHcl: true).Items!["k"]);
+
+    private static (string, string)[] Items(VarData variable) =>
+    [
+        .. (variable.Items?.ToArray() ?? []).OrderBy(static item => item.Key, StringComparer.Ordinal)
+            .Select(static item => (item.Key, item.Value ?? "")),
+    ];
+}

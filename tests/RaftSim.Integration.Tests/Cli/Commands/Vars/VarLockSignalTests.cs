@@ -1,0 +1,100 @@
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests that a command behaves under <c>var lock</c> as it does alone.</summary>
+public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
+{
+    // Reports each signal. It has a worker, which must get none.
+    private const string Command = """
+        sleep 600 & worker=$!
+        for signal in HUP INT USR1 USR2 ALRM ABRT WINCH; do trap "echo got $signal" $signal; done
+        trap 'kill $worker && echo got TERM beside the worker; exit 7' TERM
+        echo ready $$ $PPID
+        while :; do wait; done
+        """;
+
+    private readonly TemporaryFolder _folder = new();
+    private ScriptedServer _server = null!;
+
+    private string Lock =>
+        $"dotnet '{Path.Combine(AppContext.BaseDirectory, "raftsim.dll")}' var lock {_server.Option} -ttl=1h a";
+
+    public async Task InitializeAsync()
+    {
+        _server = await ScriptedServer.StartAsync(_ => "200 {}");
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "job"), Command);
+    }
+
+    public async Task DisposeAsync() => await _server.DisposeAsync();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: each signal reaches the command once, and neither its worker nor a shell before it. The exit code is the command's.
+    [FactOn(Systems.Linux)]
+    public async Task Signals_reach_only_the_command()
+    {
+        await using ChildServer run = Start($"exec env --default-signal {Lock} sh job");
+        await run.Out.WaitForAsync("ready");
+
+        foreach (string signal in (string[])["HUP", "INT", "USR1", "USR2", "ALRM", "ABRT", "WINCH"])
+        {
+            await run.SignalAsync(signal);
+            Assert.Equal($"got {signal}", await run.Out.WaitForAsync("got"));
+        }
+
+        Assert.Equal(7, await run.TerminateAsync());
+        Assert.Equal("got TERM beside the worker", await run.Out.WaitForAsync("got"));
+    }
+
+    // Goal: a signal for the whole process group, such as that of Ctrl+C, is not passed on a second time. A later one is.
+    [FactOn(Systems.Linux)]
+    public async Task A_signal_for_the_group_arrives_once()
+    {
+        await using ChildServer run = Start($"exec setsid env --default-signal {Lock} sh job");
+        await run.Out.WaitForAsync("ready");
+
+        await ChildServer.SignalAsync($"-- -{run.Id}", "INT");
+        Assert.Equal("got INT", await run.Out.WaitForAsync("got"));
+        foreach (string signal in (string[])["USR1", "USR2", "INT"])
+        {
+            await run.SignalAsync(signal);
+            Assert.Equal($"got {signal}", await run.Out.WaitForAsync("got"));
+        }
+
+        Assert.Equal(7, await run.TerminateAsync());
+    }
+
+    // Goal: a job that a shell stops and continues, as with Ctrl+Z and bg, does both as a whole. So it does if only this program
+    // gets the signals: its command must not run while no one renews the lock.
+    [TheoryOn(Systems.Linux)]
+    [InlineData("-- -")]
+    [InlineData("")]
+    public async Task A_job_stops_and_continues(string target)
+    {
+        await using ChildServer shell = ChildServer.Run(
+            _folder.Path, "bash", "-c", $"set -m; {Lock} sh job & wait $!; echo stopped; read -r; wait -f $!");
+        string[] ids = (await shell.Out.WaitForAsync("ready")).Split(' ');
+
+        await ChildServer.SignalAsync(target + ids[2], "TSTP");
+        await shell.Out.WaitForAsync("stopped");
+        Assert.Contains("State:\tT", await File.ReadAllTextAsync($"/proc/{ids[1]}/status"), StringComparison.Ordinal);
+        await ChildServer.SignalAsync(target + ids[2], "CONT");
+
+        await ChildServer.SignalAsync(ids[1], "TERM");
+        await shell.Out.WaitForAsync("got TERM");
+    }
+
+    // Goal: the command runs and its end is seen, whatever shell, signals and folder the parent has left.
+    [TheoryOn(Systems.Linux)]
+    [InlineData("exec env --ignore-signal=CHLD SHELL=/bin/false")]
+    [InlineData("mkdir gone; cd gone; rmdir ../gone; exec env --block-signal SHELL=/missing")]
+    public async Task The_parent_does_not_matter(string parent)
+    {
+        await using ChildServer run = Start($"{parent} {Lock} exit 3");
+
+        Assert.Equal(3, await run.EndAsync());
+    }
+
+    private ChildServer Start(string line) => ChildServer.Run(_folder.Path, "sh", "-c", line);
+}

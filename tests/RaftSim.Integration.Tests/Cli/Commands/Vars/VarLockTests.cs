@@ -1,0 +1,131 @@
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests that <c>var lock</c> runs its command only while it holds the lock.</summary>
+public sealed class VarLockTests : IDisposable
+{
+    // Prints the ids of a shell that ignores SIGTERM, and of a process whose parent has ended and which left the session.
+    private const string Stubborn = "trap '' TERM; (setsid sh -c 'echo orphan $$; exec sleep 600' &); echo shell $$; sleep 600";
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: without an answer, the command is stopped at 80% of the TTL. That counts from the sending of the last renewal,
+    // not from its answer.
+    [Fact]
+    public async Task The_command_is_stopped_before_the_lock_can_expire()
+    {
+        FakeTimeProvider time = new();
+        TaskCompletionSource unanswered = new();
+        int renewals = 0;
+        await using ScriptedServer server = await ScriptedServer.StartAsync(request =>
+        {
+            switch (Is(request, "renew") ? ++renewals : 0)
+            {
+                case 1:
+                    time.Advance(TimeSpan.FromMinutes(30));
+                    break;
+                case > 1:
+                    unanswered.TrySetResult();
+                    return null;
+            }
+
+            return "200 {}";
+        });
+        await using InProcess run = InProcess.StartWith(
+            _folder.Path, terminal => terminal with { Time = time },
+            "var", "lock", server.Option, "-ttl=100m", "a", ShellLines.Forever);
+
+        await unanswered.Task.WaitAsync(Quick.SafetyNet);
+        time.Advance(TimeSpan.FromMinutes(50));
+
+        Assert.Equal(1, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(
+            "Lock error: the command was stopped, because the cluster has not renewed the lock of \"a\" in time\n",
+            run.Error.Text);
+    }
+
+    // Goal: when the lock is lost, no process of the command survives, whatever it has done to stay.
+    [FactOn(Systems.Linux)]
+    public async Task A_lost_lock_ends_all_processes_of_the_command()
+    {
+        TaskCompletionSource lost = new();
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            request => Is(request, "renew") && lost.Task.IsCompleted ? "409 variable doesn't hold a lock" : "200 {}");
+        await using ChildServer run = ChildServer.Start(_folder.Path, "var", "lock", server.Option, "-ttl=6s", "a", Stubborn);
+        string[] ids = [(await run.Out.WaitForAsync(" ")).Split(' ')[1], (await run.Out.WaitForAsync(" ")).Split(' ')[1]];
+
+        lost.SetResult();
+
+        Assert.Equal(1, await run.EndAsync());
+        Assert.DoesNotContain(ids, static id => Directory.Exists($"/proc/{id}"));
+        await run.Error.WaitForAsync("the command was stopped, because the lock of \"a\" is lost");
+    }
+
+    // Goal: the command gets a signal, the lock is released only after its last process has ended, and its exit code counts.
+    [FactOn(Systems.Linux)]
+    public async Task A_signal_goes_to_the_command()
+    {
+        string done = Path.Combine(_folder.Path, "done");
+        bool wasDone = false;
+        await using ScriptedServer server = await ScriptedServer.StartAsync(request =>
+        {
+            wasDone = Is(request, "release") && File.Exists(done);
+            return "200 {}";
+        });
+        const string Worker = "trap 'sleep 0.2; touch done; exit' TERM; echo ready; while :; do sleep 0.1; done";
+        await using ChildServer run = ChildServer.Start(
+            _folder.Path, "var", "lock", server.Option, "-ttl=1h", "-shell=false", "a", "sh", "-c",
+            $"trap 'exit 7' TERM; ({Worker}) & wait");
+        await run.Out.WaitForAsync("ready");
+
+        Assert.Equal(7, await run.TerminateAsync());
+        Assert.True(wasDone);
+    }
+
+    // Goal: a lock that an unanswered attempt may have taken is asked for again under the same id.
+    [Fact]
+    public async Task A_repeated_request_has_the_same_id()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            "404 variable not found", "500 outcome unknown", "200 {}", "200 {}", "200 {}");
+
+        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
+
+        Assert.Equal(server.Requests[1], server.Requests[2]);
+        Assert.True(Is(server.Requests[^1], "release"));
+    }
+
+    // Goal: a token that may not read the variable takes no lock, because that would remove the items.
+    [Fact]
+    public async Task Items_that_cannot_be_read_are_kept()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "403 Permission denied");
+
+        string error = await InProcess.FailAsync(_folder.Path, null, "var", "lock", server.Option, "a", "exit", "3");
+
+        Assert.EndsWith("would otherwise remove its items", error, StringComparison.Ordinal);
+        Assert.StartsWith("GET", Assert.Single(server.Requests), StringComparison.Ordinal);
+    }
+
+    // Goal: a write between the read and the lock is not undone, and does not count as a lock of another caller.
+    [Fact]
+    public async Task Taking_the_lock_undoes_no_write()
+    {
+        const string Newer = """{"ModifyIndex":6,"Items":{"k":"new"}}""";
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            """200 {"ModifyIndex":5,"Items":{"k":"old"}}""", "409 " + Newer, "200 " + Newer,
+            "200 {}", "200 {}", "200 {}", "200 {}");
+
+        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "-early-return", "a", "exit 3");
+
+        string stale = Assert.Single(server.Requests, static request => request.Contains("\"old\"", StringComparison.Ordinal));
+        Assert.StartsWith("PUT /v1/var/a?cas=5 ", stale, StringComparison.Ordinal);
+        Assert.Matches("lock-acquire .*\"k\":\"new\"", server.Requests[4]);
+    }
+
+    private static bool Is(string request, string operation) => request.Contains("?lock-" + operation, StringComparison.Ordinal);
+}

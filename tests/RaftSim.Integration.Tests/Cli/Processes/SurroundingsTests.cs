@@ -1,0 +1,101 @@
+using System.Net;
+using RaftSim.Cli;
+using RaftSim.Cli.Output;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests the program with outputs that fail, with stray signals, and without a current folder.</summary>
+public sealed class SurroundingsTests : IDisposable
+{
+    private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: a server whose outputs hang or fail from the start answers, although it logs every request, and stops with 0.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_server_needs_no_output(bool hangs)
+    {
+        TaskCompletionSource ended = new();
+        await using Broken output = new(() => ended.Task.Wait(hangs ? Timeout.Infinite : 0));
+        int port = ChildServer.FreePorts(1)[0];
+        await using InProcess server = InProcess.StartWith(
+            _folder.Path, terminal => terminal with { Out = output, Error = output },
+            $"server --name s1 --ephemeral --http 127.0.0.1:{port} --rpc 127.0.0.1:0 --log-level debug".Split(' '));
+        using PeriodicTimer again = new(Quick.StateInterval);
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using HttpClient client = new();
+        while (!await IsWrittenAsync())
+        {
+            await again.WaitForNextTickAsync(net.Token);
+        }
+
+        Assert.Equal(0, await server.InterruptAsync());
+        ended.SetResult();
+
+        async Task<bool> IsWrittenAsync()
+        {
+            using StringContent body = new("""{"Items":{"k":"v"}}""");
+            Task<HttpResponseMessage> put = client.PutAsync($"http://127.0.0.1:{port}/v1/var/a", body, net.Token);
+            return await Task.WhenAny(put) is { IsCompletedSuccessfully: true } && (await put).StatusCode == HttpStatusCode.OK;
+        }
+    }
+
+    // Goal: the lines that could not be written are counted once the output works again.
+    [Fact]
+    public async Task Dropped_lines_are_counted()
+    {
+        int calls = 0;
+        await using Broken output = new(() => ++calls > 2);
+        Terminal terminal = new() { Out = output, Error = TextWriter.Null, Folder = "", Time = RunningTime.Clock };
+
+        await ServerOutput.RunAsync(terminal, own =>
+        {
+            Array.ForEach(["one", "two", "three"], own.Out.WriteLine);
+            return Task.FromResult(0);
+        });
+
+        Assert.Equal("three", await ((Lines)output.Inner).WaitForAsync(""));
+        await ((Lines)output.Inner).WaitForAsync("warning: 2 lines were dropped");
+    }
+
+    // Goal: a server starts in a folder that was deleted, and survives the signals that Nomad survives.
+    [FactOn(Systems.Unix)]
+    public async Task A_server_survives_stray_signals()
+    {
+        await using ChildServer server = WithoutFolder("server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0");
+        await server.Out.WaitForAsync("leads in term");
+
+        foreach (string signal in "USR1 USR2 ALRM VTALRM PROF XCPU XFSZ PIPE HUP".Split(' '))
+        {
+            await server.SignalAsync(signal);
+        }
+
+        await server.Out.WaitForAsync("received SIGHUP");
+        Assert.Equal(0, await server.TerminateAsync());
+    }
+
+    // Goal: without a current folder, a relative path is refused by that cause.
+    [Theory]
+    [InlineData("cluster")]
+    [InlineData("tls ca create")]
+    [InlineData("storage inspect --data-dir s1")]
+    [InlineData("operator snapshot inspect backup")]
+    [InlineData("simulate --seed 1 --html run.html")]
+    public async Task A_relative_path_needs_a_current_folder(string command) => Assert.EndsWith(
+        "must be a full path, because the current folder was deleted",
+        await InProcess.FailAsync("", null, command.Split(' ')),
+        StringComparison.Ordinal);
+
+    private ChildServer WithoutFolder(string command) => ChildServer.Run(
+        _folder.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec dotnet '{_program}' {command}");
+
+    private sealed class Broken(Func<bool> works) : TextSink(new Lines())
+    {
+        public override void Write(string? value) => Inner.Write(works() ? value : throw new IOException("the disk is full"));
+    }
+}

@@ -1,0 +1,125 @@
+using System.Collections.Concurrent;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Faults;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests servers on DotNext when the first server fails while it forms the cluster.</summary>
+public sealed class FormingTests
+{
+    // Goal: as soon as one other server has been called, the others go on without the first one, which can return later.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(8)]
+    public async Task The_others_continue_when_the_first_server_fails_after_some_calls(int calls)
+    {
+        FaultyNetwork network = new(3);
+        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        network.Sent = (from, envelope) =>
+        {
+            if (from == 0 && envelope.Message.Kind == ServerMessageKind.Raft && --calls == 0)
+            {
+                network.Isolate(0);
+                gone.SetResult();
+            }
+        };
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: _ => new SumMachine(), configure: network.Attach, engine: Engines.DotNext);
+        await gone.Task.WaitAsync(Quick.SafetyNet);
+        LocalServer first = cluster.Servers[0];
+        await first.KillAsync().WaitAsync(Quick.SafetyNet);
+
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
+
+        network.Heal();
+        await first.StartAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+    }
+
+    // Goal: a cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
+    // second server has not heard that the third one is a member.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
+    {
+        FaultyNetwork network = new(3);
+        ConcurrentQueue<GatedLog> logs = [];
+        await using LocalCluster cluster = await Quick.StartAsync(
+            servers: 1,
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                options.Engine = new DotNextEngine { LogOpened = logs.Enqueue };
+            });
+        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
+
+        // The next entries are the configuration, an empty entry of DotNext, and its members.
+        GatedLog log = logs.First();
+        (long members, Func<long?> majority) = (log.LastEntryIndex + 3, log.Majority);
+        log.Majority = () =>
+        {
+            long? stored = majority();
+            if (!secondHasHeard && stored >= members)
+            {
+                network[0, 1].Cut();
+            }
+
+            return stored;
+        };
+        await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.UntilAsync(cluster, async () =>
+            await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
+            && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null);
+
+        network.Isolate(0);
+        await first.KillAsync().WaitAsync(Quick.SafetyNet);
+
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
+    }
+
+    // Goal: a first server that fails before any other has heard of the cluster forms it when it returns.
+    [Fact]
+    public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
+    {
+        FaultyNetwork network = new(3);
+        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                Func<Action<Envelope>, ITransport> connect = options.Transport!;
+                options.Transport = received => connect(envelope =>
+                {
+                    if (envelope.Message.Kind != ServerMessageKind.Raft || gone.Task.IsCompleted)
+                    {
+                        received(envelope);
+                    }
+                });
+            },
+            engine: Engines.DotNext);
+        LocalServer first = cluster.Servers[0];
+        await Quick.UntilAsync(cluster, () => Task.FromResult(first.Status.Cluster.IsNone ? null : first));
+        ClusterId formed = first.Status.Cluster;
+        await first.KillAsync().WaitAsync(Quick.SafetyNet);
+        gone.SetResult();
+
+        await first.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.All(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
+    }
+}

@@ -1,0 +1,233 @@
+using DotNext.IO;
+using DotNext.IO.Log;
+using DotNext.Net.Cluster.Consensus.Raft;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the log of DotNext as servers use it.</summary>
+public sealed class GatedLogTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly MemberFile _members;
+
+    public GatedLogTests() => _members = new MemberFile(Path.Combine(_folder.Path, "members"));
+
+    public void Dispose()
+    {
+        _members.Dispose();
+        _folder.Dispose();
+    }
+
+    // Goal: a late copy of a message does not remove entries that were acknowledged since then. DotNext's own log would
+    // remove them.
+    [Theory]
+    [InlineData(nameof(LogGuards.None), 3)]
+    [InlineData(nameof(LogGuards.Repeats), 1)]
+    public async Task A_late_duplicate_of_a_message_undoes_nothing(string disabled, long end)
+    {
+        await using GatedLog log = Open(disabled);
+        await AppendAsync(log, 1);
+        await AppendAsync(log, 1, 2, 3);
+        await AppendAsync(log, 1);
+        Assert.Equal(end, log.LastEntryIndex);
+    }
+
+    // Goal: a follower replies only once its log is on disk.
+    [Theory]
+    [InlineData(nameof(LogGuards.None), 3)]
+    [InlineData(nameof(LogGuards.Durability), 0)]
+    public async Task An_acknowledged_entry_is_on_disk(string disabled, long durable)
+    {
+        await using GatedLog log = Open(disabled);
+        await AppendAsync(log, 1, 2, 3);
+        Assert.Equal(durable, log.DurableIndex);
+    }
+
+    // Goal: a leader commits only what a majority has. After a snapshot, DotNext alone would require more than a
+    // majority in clusters of four or more servers.
+    [Theory]
+    [InlineData(nameof(LogGuards.None), 0)]
+    [InlineData(nameof(LogGuards.Majority), 3)]
+    public async Task An_entry_that_a_majority_lacks_is_not_committed(string disabled, long committed)
+    {
+        await using GatedLog log = Open(disabled);
+        log.Majority = static () => 2;
+        await AppendAsync(log, 1, 2, 3);
+        await ((IAuditTrail)log).CommitAsync(3, CancellationToken.None);
+        Assert.Equal(committed, log.LastCommittedEntryIndex);
+    }
+
+    // Goal: a snapshot can move the end of the log far ahead while the log still flushes recently committed entries.
+    // Without the guard, DotNext looks for entries in the gap, does not find them, and fails permanently.
+    [Theory]
+    [InlineData(nameof(LogGuards.None), 20)]
+    [InlineData(nameof(LogGuards.Gap), 5_000)]
+    public async Task A_snapshot_does_not_disturb_a_flush_in_progress(string disabled, int rounds)
+    {
+        CommittedEntries? entries = null;
+        entries = new CommittedEntries(_members, () =>
+        {
+            if (entries?.Wanted is { } wanted)
+            {
+                entries.Installed(wanted);
+            }
+        });
+        await using GatedLog log = Open(disabled, entries);
+        Exception? failure = await Record.ExceptionAsync(async () =>
+        {
+            int end = 0;
+            for (; end < rounds * 500; end += 500)
+            {
+                await AppendAsync(log, end + 1, end + 2);
+                await ((IAuditTrail)log).CommitAsync(end + 2, CancellationToken.None);
+                await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(new Snapshot(1), end + 500, CancellationToken.None);
+            }
+
+            await AppendAsync(log, end + 1);
+            Assert.Equal(end + 1, log.DurableIndex);
+        });
+        Assert.Equal(log.Disabled == LogGuards.Gap, failure is WriteAheadLog.InternalException);
+        Assert.Equal(log.Disabled == LogGuards.None, failure is null);
+    }
+
+    // Goal: if the reply of a member to a snapshot is lost, the member rejects the next one, because it already has the
+    // snapshot. DotNext alone would assume that the member lacks even more, and send the same snapshot forever.
+    [Theory]
+    [InlineData(4, HeartbeatResult.Replicated, 2)]
+    [InlineData(5, HeartbeatResult.Replicated, 2)]
+    [InlineData(6, HeartbeatResult.Rejected, 0)]
+    public async Task A_member_rejects_a_snapshot_of_its_leader_only_if_it_already_has_it(
+        long answeredTerm, HeartbeatResult expected, long confirmed)
+    {
+        Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);
+        SentEntries sent = new(new Member(rejected), term: 5);
+        Result<ReplicationStatus> answer = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
+            [default], snapshotIndex: 2, CancellationToken.None);
+        Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), answer);
+        Assert.Equal(confirmed, sent.Confirmed);
+
+        // Rejected log entries, in contrast, are really missing.
+        SentEntries entries = new(new Member(rejected), term: 5);
+        Assert.Equal(
+            rejected,
+            await entries.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>([default], snapshotIndex: null, CancellationToken.None));
+        Assert.Equal(0, entries.Confirmed);
+    }
+
+    // Goal: a member that lacks many entries gets them in parts, so that each part arrives in time.
+    [Theory]
+    [InlineData(10, 1_000, 10)]
+    [InlineData(10, 300_000, 3)]
+    [InlineData(3, 2_000_000, 1)]
+    public async Task A_member_that_lags_gets_the_entries_in_parts(int count, int bytes, int expected)
+    {
+        Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 1));
+        BinaryLogEntry[] entries = [.. Enumerable.Repeat(new BinaryLogEntry { Term = 1, Content = new byte[bytes] }, count)];
+        await new SentEntries(member, term: 1).ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(entries, null, CancellationToken.None);
+        Assert.Equal(expected, member.Received);
+    }
+
+    // Goal: if a message that replaces entries breaks off, the old ones do not return after a crash.
+    [Fact]
+    public async Task Entries_that_an_interrupted_message_replaced_are_gone_from_the_disk()
+    {
+        await using (GatedLog log = Open(nameof(LogGuards.None)))
+        {
+            await AppendAsync(log, 1, 2, 3, 4);
+            BinaryLogEntry[] newer =
+                [.. Enumerable.Range(12, 3).Select(number => new BinaryLogEntry { Term = 2, Content = new[] { (byte)number } })];
+            await Assert.ThrowsAsync<IOException>(() => SendAsync(log, 2, new BrokenOff(newer[..1])));
+            await using LogEntryProducer<BinaryLogEntry> whole = new(newer);
+            await SendAsync(log, 2, whole);
+            Assert.Equal(4, log.DurableIndex);
+
+            // What is on the disk now is what a crash would leave.
+            _folder.Copy("log", "copy");
+        }
+
+        await using GatedLog left = new(
+            new LogFolder(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
+        long[] terms = await left.ReadAsync(TermsOf.Instance, 1, 4, CancellationToken.None);
+        Assert.Equal([1, 2, 2, 2], terms);
+    }
+
+    // Goal: the log is shortened at the second snapshot at the latest, even if snapshots come after few large entries.
+    [Fact]
+    public void Snapshots_after_few_entries_shorten_the_log()
+    {
+        CommittedEntries entries = new(_members, static () => { });
+        entries.Store(new(new(1_000), new(1)), commit: new(1_000), trailing: 4_096);
+        Assert.Null(entries.Snapshot);
+        entries.Store(new(new(2_000), new(1)), commit: new(2_000), trailing: 4_096);
+        Assert.Equal(1_000, entries.Snapshot!.Index);
+    }
+
+    private static async Task SendAsync(GatedLog log, long index, ILogEntryProducer<BinaryLogEntry> entries) =>
+        await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(entries, index, skipCommitted: true, CancellationToken.None);
+
+    private static Result<ReplicationStatus> Answer(long term, HeartbeatResult result, long lastIndex) =>
+        new() { Term = term, Value = new() { Result = result, LastIndex = lastIndex } };
+
+    private GatedLog Open(string disabled, CommittedEntries? entries = null) =>
+        new(
+            new LogFolder(Path.Combine(_folder.Path, "log")),
+            entries ?? new CommittedEntries(_members, static () => { }))
+        {
+            Disabled = Enum.Parse<LogGuards>(disabled),
+        };
+
+    private static async Task AppendAsync(GatedLog log, params int[] numbers)
+    {
+        BinaryLogEntry[] entries =
+            [.. numbers.Select(number => new BinaryLogEntry { Term = 1, Content = new[] { (byte)number } })];
+        await using LogEntryProducer<BinaryLogEntry> producer = new(entries);
+        await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(producer, numbers[0], skipCommitted: true, CancellationToken.None);
+    }
+
+    // Always gives the same reply.
+    private sealed class Member(Result<ReplicationStatus> answer) : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
+    {
+        public ValueTask<Result<ReplicationStatus>> ReadAsync<TEntry, TList>(
+            TList entries, long? snapshotIndex, CancellationToken token)
+            where TEntry : IRaftLogEntry
+            where TList : IReadOnlyList<TEntry>
+        {
+            Received = entries.Count;
+            return ValueTask.FromResult(answer);
+        }
+
+        public int Received { get; private set; }
+    }
+
+    // A message that ends with an error, as when a connection breaks.
+    private sealed class BrokenOff(BinaryLogEntry[] entries) : ILogEntryProducer<BinaryLogEntry>
+    {
+        private int _next;
+
+        public long RemainingCount => entries.Length + 1 - _next;
+
+        public BinaryLogEntry Current => entries[_next - 1];
+
+        public ValueTask<bool> MoveNextAsync() => _next++ < entries.Length
+            ? ValueTask.FromResult(true) : ValueTask.FromException<bool>(new IOException("the connection broke"));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private sealed class Snapshot(long term) : IRaftLogEntry
+    {
+        public bool IsSnapshot => true;
+
+        public long Term => term;
+
+        public bool IsReusable => true;
+
+        public long? Length => 0;
+
+        public ValueTask WriteToAsync<TWriter>(TWriter writer, CancellationToken token)
+            where TWriter : IAsyncBinaryWriter => ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,38 @@
+using RaftSim.DotNext;
+using RaftSim.Raft;
+using RaftSim.Wire;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the names of DotNext's members in stored configurations.</summary>
+public sealed class NamedConfigurationTests
+{
+    // What release 0.2.0 stores after a configuration of servers that were added at a:1 and b:1, and have moved.
+    private const string StoredNames = "C23E03613A31C23E03623A31";
+
+    private static readonly NamedConfiguration _first = NamedConfiguration.Empty.Next(At("a:1", "b:1"));
+
+    // Goal: until a server moves, the bytes are those of earlier releases. After that, earlier releases can still read them.
+    [Fact]
+    public void Names_are_stored_only_when_they_differ_from_the_addresses()
+    {
+        Assert.Equal(WireCodec.Configurations.Encode(At("a:1", "b:1")).ToArray(), _first.Payload.ToArray());
+
+        Configuration moved = At("a:2", "b:2");
+        byte[] stored = [.. WireCodec.Configurations.Encode(moved).Span, .. Convert.FromHexString(StoredNames)];
+        Assert.Equal(stored, _first.Next(moved).Payload.ToArray());
+        Assert.Equal(["a:1", "b:1"], NamedConfiguration.Decode(stored).Names);
+        Assert.Equal(moved.Servers.ToArray(), WireCodec.Configurations.Decode(stored).Servers.ToArray());
+    }
+
+    // Goal: a server that is added at the former address of another one does not share its name, or their votes would be mixed.
+    [Fact]
+    public void No_two_members_have_one_name() =>
+        Assert.Distinct(_first.Next(At("a:2", "b:2")).Next(At("a:2", "b:2", "a:1")).Names);
+
+    private static Configuration At(params string[] addresses) => new(
+    [
+        .. addresses.Select(static (address, i) =>
+            new ConfiguredServer(new($"s{i}"), new(address), new(1, (ulong)i), Suffrage.Voter, new(1))),
+    ]);
+}

@@ -1,0 +1,115 @@
+using RaftSim.Integration.Tests.Faults;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests elections and transfers between servers whose logs differ.</summary>
+public sealed class UnevenLogTests
+{
+    private readonly FaultyNetwork _network = new(3);
+
+    // Goal: two servers of three serve, although the new leader commits nothing before the other one has fetched a snapshot.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_majority_serves_if_its_follower_needs_a_snapshot(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await StartAsync(engine, folder.Path);
+        (LocalServer first, LocalServer second, LocalServer behind) = await CastAsync(cluster);
+        await behind.KillAsync().WaitAsync(Quick.SafetyNet);
+        for (int i = 0; i < 70; i++)
+        {
+            await WriteAsync(cluster, first);
+        }
+
+        await first.KillAsync().WaitAsync(Quick.SafetyNet);
+        await behind.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        Assert.InRange(await WriteAsync(cluster, second), 71, long.MaxValue);
+    }
+
+    // Goal: two servers of three elect a leader if one has the longer log, and the other has entries of a later term.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_majority_serves_if_the_longer_log_is_the_older_one(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await StartAsync(engine, folder.Path);
+        (LocalServer first, LocalServer second, LocalServer third) = await CastAsync(cluster);
+        List<Task> lost = [];
+        while (!await TryLengthenAsync())
+        {
+            _network.Heal();
+            (first, second, third) = await CastAsync(cluster);
+        }
+
+        await WriteAsync(cluster, second);
+        await third.KillAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.UntilAsync(cluster, () => first.Status.Leader.IsNone && second.Status.Leader.IsNone);
+        Assert.True(first.Status.LastIndex > second.Status.LastIndex);
+
+        _network.Heal();
+
+        Assert.InRange(await WriteAsync(cluster, first), 2, long.MaxValue);
+        await Task.WhenAll(lost).WaitAsync(Quick.SafetyNet);
+
+        // Gives the leader entries that no other server has. Returns false if it has lost its term before that.
+        async Task<bool> TryLengthenAsync()
+        {
+            _network.Isolate(NumberOf(first));
+            LogIndex end = first.Status.LastIndex + 15;
+            lost.AddRange(Enumerable.Range(0, 15).Select(_ => first.RequestAsync(SumMachine.Add(0))));
+            await Quick.UntilAsync(cluster, () => first.Status.LastIndex >= end || first.Status.Role != RaftRole.Leader);
+            return first.Status.LastIndex >= end;
+        }
+    }
+
+    // Goal: a transfer waits until its target has the whole log. Without that, the target could get no vote.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Leadership_moves_to_a_server_that_is_behind(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine, null);
+        LocalServer target = null!;
+
+        // Another election can end a transfer, but one that did not wait would always fail.
+        TransferLeadershipReply moved = await Quick.UntilAsync(cluster, async () =>
+        {
+            _network.Heal();
+            (LocalServer first, target, _) = await CastAsync(cluster);
+            _network[NumberOf(first), NumberOf(target)].Slow(TimeSpan.FromMilliseconds(100));
+            await WriteAsync(cluster, first);
+            await WriteAsync(cluster, first);
+            return await first.RequestAsync(new TransferLeadershipRequest(target.Status.Id.Value, null))
+                is TransferLeadershipReply reply && reply.From == first.Status.Id ? reply : null;
+        });
+
+        Assert.Equal(target.Status.Id, moved.To);
+    }
+
+    private static int NumberOf(LocalServer server) => server.Name[1] - '1';
+
+    // Adds 1 until that is acknowledged, and returns the sum.
+    private static async Task<long> WriteAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(
+        await Quick.UntilAsync(cluster, async () => await through.RequestAsync(SumMachine.Add(1)) as CommandReply));
+
+    private static async Task<(LocalServer Leader, LocalServer Second, LocalServer Third)> CastAsync(LocalCluster cluster)
+    {
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        return (leader, others[0], others[1]);
+    }
+
+    private Task<LocalCluster> StartAsync(string engine, string? folder) => Quick.StartAsync(
+        folder: folder,
+        stateMachine: _ => new SumMachine(),
+        configure: options =>
+        {
+            _network.Attach(options);
+            (options.SnapshotEntries, options.TrailingEntries) = (20, 4);
+            Quick.KeepDeadServers(options);
+        },
+        engine: engine);
+}

@@ -1,0 +1,156 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests indexes and watches of <see cref="RaftClient"/> on real servers.</summary>
+public sealed class WatchTests
+{
+    // Goal: every server can wait for the index of a write, and its own state then has the write. A reader that moves from server
+    // to server gets each event once, also those of Wake.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_reader_moves_between_servers(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine, 3);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers);
+        LogIndex place = LogIndex.Zero;
+        foreach (RaftClient raft in cluster.Servers.Select(static server => new RaftClient(server)))
+        {
+            Task<string[]> next = ReadAsync(raft, place, 1);
+            CommandReply written = await session.ApplyWithIndexAsync(NewsMachine.Tell(events: 2));
+            await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
+            QueryReply state = await raft.QueryWithIndexAsync(default, stale: true);
+            Assert.Equal((long)written.Index.Value, AlarmMachine.Read(state.Result).Index);
+            Assert.Equal([$"{written.Index}: 0 1"], await next);
+            Assert.True(state.Index >= written.Index);
+            place = state.Index;
+        }
+
+        await session.ApplyAsync(NewsMachine.Tell(events: 0, ringAfterMilliseconds: 1));
+        Assert.EndsWith(": rang", (await ReadAsync(new(cluster.Servers[0]), place, 1))[0], StringComparison.Ordinal);
+    }
+
+    // Goal: a watch ends when its server stops, and continues after the restart without repeating an event.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task No_event_comes_twice_after_a_restart(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await StartAsync(engine, 1, folder.Path);
+        RaftClient raft = new(cluster.Servers[0]);
+        LogIndex seen = await WriteAsync(cluster);
+        LogIndex unseen = await WriteAsync(cluster);
+        Task<string[]> waiting = ReadAsync(raft, unseen, 1);
+        await cluster.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(RaftRequestError.Unavailable, await ErrorOfAsync(waiting));
+
+        await cluster.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+        Task<string[]> continued = ReadAsync(raft, seen, 2);
+        Assert.Equal([$"{unseen}: 0", $"{await WriteAsync(cluster)}: 0"], await continued);
+    }
+
+    // Goal: a restore that is verified and dropped leaves a watch alone. One that is committed ends it, and the reader continues
+    // from the state that it reads then, at indexes above those of the archive.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Only_a_committed_restore_ends_a_watch(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(engine, 1);
+        LocalServer server = cluster.Servers[0];
+        RaftClient raft = new(server);
+        LogIndex place = await WriteAsync(cluster);
+        SavedPartReply saved = Assert.IsType<SavedPartReply>(await server.RequestAsync(new SaveSnapshotRequest(Stale: true)));
+
+        Task<string[]> unharmed = ReadAsync(raft, place, 1);
+        await RestoreAsync(server, saved, RestoreVerb.Abandon);
+        place = await WriteAsync(cluster);
+        Assert.Equal([$"{place}: 0"], await unharmed);
+
+        Task<string[]> ended = ReadAsync(raft, place, 1);
+        await RestoreAsync(server, saved, RestoreVerb.Commit);
+        Assert.Equal(RaftRequestError.EventsLost, await ErrorOfAsync(ended));
+        QueryReply state = await raft.QueryWithIndexAsync(default);
+        Assert.True(state.Index.Value > 1_000);
+        CommandReply written = await raft.ApplyWithIndexAsync(NewsMachine.Tell());
+        await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
+        Assert.Equal([$"{written.Index}: 0"], await ReadAsync(raft, state.Index, 1));
+    }
+
+    // Goal: waiting outlasts the time limit of a request, and ends with its token.
+    [Fact]
+    public async Task Waiting_ends_only_with_its_token()
+    {
+        await using ServerHost host =
+            Quick.Alone(new NewsMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        foreach (bool isWatch in new[] { false, true })
+        {
+            using CancellationTokenSource stop = new();
+            RaftClient raft = new(new ThirdRequestCancels(host, stop));
+            Task waiting = isWatch
+                ? raft.WatchAsync(new(1_000), stop.Token).ToArrayAsync().AsTask()
+                : raft.WaitForIndexAsync(new(1_000), stop.Token);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(Quick.SafetyNet));
+        }
+    }
+
+    // Goal: callers that wait have a limit of their own, so they keep no write out.
+    [Fact]
+    public async Task Waiting_callers_keep_no_write_out()
+    {
+        await using ServerHost host = Quick.Alone(new NewsMachine(), options => options.RequestTimeout = Duration.Seconds(3_600));
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        RaftClient raft = new(host);
+        LogIndex far = new(20);
+        Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
+        Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far).WaitAsync(Quick.SafetyNet)));
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.Tell()))).WaitAsync(Quick.SafetyNet);
+        await all.WaitAsync(Quick.SafetyNet);
+    }
+
+    private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
+        raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+
+    private static async Task<RaftRequestError> ErrorOfAsync(Task watch) =>
+        (await Assert.ThrowsAsync<RaftRequestException>(() => watch)).Error;
+
+    private static async Task<LogIndex> WriteAsync(LocalCluster cluster)
+    {
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers);
+        return (await session.ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+    }
+
+    private static async Task RestoreAsync(LocalServer server, SavedPartReply saved, RestoreVerb end)
+    {
+        LogIndex name = await StepAsync(new(RestoreVerb.Begin), "NewsMachine"u8.ToArray());
+        await StepAsync(new(RestoreVerb.Write, name, 0), saved.Content);
+        await StepAsync(new(RestoreVerb.Verify, name, 1), default);
+        await StepAsync(new(end, name, 1) { SavedIndex = new(1_000) }, default);
+
+        async Task<LogIndex> StepAsync(RestoreStep step, ReadOnlyMemory<byte> payload) =>
+            Assert.IsType<CommandReply>(await server.RequestAsync(new RestoreSnapshotRequest(step, payload))).Index;
+    }
+
+    private static Task<LocalCluster> StartAsync(string engine, int servers, string? folder = null) =>
+        Quick.StartAsync(servers, folder, stateMachine: static _ => new NewsMachine(), engine: engine);
+
+    private sealed class ThirdRequestCancels(IOperator server, CancellationTokenSource stop) : IOperator
+    {
+        private int _requests;
+
+        public string Name => server.Name;
+
+        public string Region => server.Region;
+
+        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+        {
+            if (++_requests == 3)
+            {
+                await stop.CancelAsync();
+            }
+
+            return await server.RequestAsync(request, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using Microsoft.Extensions.Logging;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests that a program's logger and observers can neither hold up nor end its servers.</summary>
+public sealed class BrokenOutputTests : ILoggerProvider, ILogger
+{
+    private readonly TaskCompletionSource _mended = new();
+    private readonly ListeningLogger _log = new();
+    private bool _hangs;
+
+    // Goal: a cluster forms, replaces its leader and writes while all output hangs or fails. Entries that were lost are counted.
+    [Theory]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.DotNext, true)]
+    [InlineData(Engines.DotNext, false)]
+    public async Task A_cluster_outlives_its_output(string engine, bool hangs)
+    {
+        _hangs = hangs;
+        using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));
+        await using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            StateMachine = _ => new SumMachine(),
+            Loggers = loggers,
+            Configure = options =>
+            {
+                Quick.Configure(options);
+                options.Engine = Engines.Of(engine);
+            },
+        });
+        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        cluster.Servers.ToList().ForEach(server => server.Host!.Subscribe(_ => Break()));
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+
+        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.AddAsync(others[0], times: 1);
+
+        _mended.SetResult();
+        await others[0].StopAsync().WaitAsync(Quick.SafetyNet);
+        await _log.LineWithAsync(hangs ? $"{leader.Name} has stopped" : "log entries were dropped");
+    }
+
+    // Goal: calls that find no room are dropped and counted, and the others keep their order.
+    [Fact]
+    public async Task Calls_beyond_the_limit_are_counted()
+    {
+        TaskCompletionSource<long> lost = new();
+        TaskCompletionSource hanging = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        List<int> made = [];
+        Courier courier = new("test", lost.SetResult);
+        courier.Post(() =>
+        {
+            hanging.SetResult();
+            _mended.Task.Wait(Quick.SafetyNet);
+        });
+        await hanging.Task.WaitAsync(Quick.SafetyNet);
+
+        Enumerable.Range(0, Courier.WaitingMax + 7).ToList().ForEach(number => courier.Post(() => made.Add(number)));
+        _mended.SetResult();
+
+        Assert.Equal(7, await lost.Task.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(Enumerable.Range(0, Courier.WaitingMax), made);
+    }
+
+    // Goal: a server without a data folder warns and names the setting, unless memory was asked for.
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public async Task A_server_in_memory_says_so(bool isEphemeral, int warnings)
+    {
+        _mended.SetResult();
+        using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));
+        await using ServerHost server = new(
+            new() { Name = "s1", Ephemeral = isEphemeral, SystemTime = RunningTime.Clock }, loggers: loggers);
+
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        await _log.LineWithAsync("leads in term");
+        Assert.Equal(warnings, _log.Lines.Count(static line => line is ['W', ..] && line.Contains("set DataFolder")));
+    }
+
+    void IDisposable.Dispose() => _mended.TrySetResult();
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        Break();
+        _log.Log(logLevel, eventId, state, exception, formatter);
+    }
+
+    private void Break()
+    {
+        if (!_mended.Task.Wait(_hangs ? Timeout.Infinite : 0))
+        {
+            throw new IOException("No space left on device");
+        }
+    }
+}

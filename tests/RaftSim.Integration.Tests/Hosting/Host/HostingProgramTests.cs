@@ -1,0 +1,69 @@
+using RaftSim.Integration.Tests.Cli;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests how the process of a program with its own server ends.</summary>
+public sealed class HostingProgramTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: if the disk fails, the exit code is not 0, so that a supervisor restarts the program. Windows does not let the
+    // test delete a folder that is in use.
+    [FactOn(Systems.Unix)]
+    public async Task Disk_failure_ends_the_program_with_exit_code_1()
+    {
+        await using ChildServer program = Start("s1", HostingProgram.LoseFolder);
+
+        Assert.Equal(1, await program.EndAsync());
+
+        Assert.Contains("s1 cannot continue: ", program.Out.Text, StringComparison.Ordinal);
+    }
+
+    // Goal: if a server cannot start, the program prints one line and exits with 1, without a stack trace or SIGABRT.
+    [Theory]
+    [InlineData("s1", "log-0000000000000001.seg, offset 0: this is not the header of a log segment")]
+    [InlineData("", "Name \"\": must")]
+    public async Task Failed_start_ends_the_program_with_one_line_and_exit_code_1(string name, string reason)
+    {
+        string data = Directory.CreateDirectory(Path.Combine(_folder.Path, "data")).FullName;
+        await File.WriteAllBytesAsync(Path.Combine(data, "log-0000000000000001.seg"), new byte[4_096]);
+        await using ChildServer program = Start(name);
+
+        Assert.Equal(1, await program.EndAsync());
+
+        Assert.Equal(1, program.Error.Text.Count(letter => letter is '\n'));
+        Assert.StartsWith("error: ", program.Error.Text, StringComparison.Ordinal);
+        Assert.Contains(reason, program.Error.Text, StringComparison.Ordinal);
+    }
+
+    // Goal: a stop during the start is no failure.
+    [Fact]
+    public async Task Stop_during_the_start_ends_the_program_with_exit_code_0()
+    {
+        await using ChildServer program = Start("s1", HostingProgram.StopEarly);
+
+        Assert.Equal((0, ""), (await program.EndAsync(), program.Error.Text));
+    }
+
+    // Goal: a program that declines the handler of AddRaftServer handles an uncaught failure in its own way.
+    [Theory]
+    [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline)]
+    [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline, HostingProgram.Section)]
+    [InlineData(1, HostingProgram.Section)]
+    public async Task Program_can_decline_the_handler_for_uncaught_failures(int exitCode, params string[] arguments)
+    {
+        await using ChildServer program = Start("", arguments);
+
+        Assert.Equal(exitCode, await program.EndAsync());
+
+        Assert.Equal(exitCode == 1, program.Error.Text.StartsWith("error: ", StringComparison.Ordinal));
+    }
+
+    private ChildServer Start(string name, params string[] more) => ChildServer.Start(
+        "RaftSim.Integration.Tests.dll",
+        _folder.Path,
+        new Dictionary<string, string>(StringComparer.Ordinal),
+        [name, Path.Combine(_folder.Path, "data"), .. more]);
+}

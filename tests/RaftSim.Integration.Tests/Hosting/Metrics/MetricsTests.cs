@@ -1,0 +1,236 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/HTTP_API.md.</summary>
+public sealed class MetricsTests
+{
+    // Goal: the metrics show the state of each server in a process under its own name.
+    [Fact]
+    public async Task Every_server_reports_its_status_under_its_own_name()
+    {
+        using Gauge gauge = new("stands-");
+        await using LocalCluster cluster = await StartAsync("stands-");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        CommandReply reply = await AddAsync(leader);
+
+        IReadOnlyList<Measured> shown = gauge.Collect();
+
+        ServerStatus status = leader.Status;
+        Assert.Equal(status.Term.Value, One("raftsim.term"));
+        Assert.Equal(3, One("raftsim.role"));
+        Assert.InRange(One("raftsim.log.commit_index"), reply.Index.Value, status.Commit.Value);
+        Assert.InRange(One("raftsim.log.applied_index"), reply.Index.Value, status.Applied.Value);
+        Assert.InRange(One("raftsim.log.last_index"), reply.Index.Value, status.LastIndex.Value);
+        Assert.Equal(0, One("raftsim.log.start_index"));
+        Assert.Equal(0, One("raftsim.log.snapshot_index"));
+        Assert.Equal(3, One("raftsim.servers"));
+        Assert.Equal(3, One("raftsim.voters"));
+        Assert.Equal(["stands-s1", "stands-s2", "stands-s3"],
+            shown.Where(measured => measured.Name == "raftsim.role").Select(measured => measured.Server).Order());
+        Assert.Contains(gauge.Of("raftsim.events"),
+            measured => measured.Server == leader.Name && measured.Tags["kind"] is "RoleChanged");
+
+        double One(string name) =>
+            Assert.Single(shown, measured => measured.Name == name && measured.Server == leader.Name).Value;
+    }
+
+    // Goal: a command is timed even if the server has not had a round since the listener came.
+    [Fact]
+    public async Task A_new_listener_gets_the_time_of_the_very_next_commit()
+    {
+        await using LocalCluster cluster = await StartAsync("next-");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        for (int listener = 0; listener < 20; listener++)
+        {
+            await AddAsync(leader);
+            using Gauge gauge = new("next-");
+            await AddAsync(leader);
+            Assert.NotEmpty(gauge.Of("raftsim.commit.duration"));
+        }
+    }
+
+    // Goal: the meters of two servers differ, because OpenTelemetry ends all instruments of equal meters when one of
+    // them is disposed.
+    [Fact]
+    public async Task Every_server_has_a_meter_with_its_own_tag()
+    {
+        using Gauge gauge = new("tag-");
+        await using LocalCluster cluster = await StartAsync("tag-");
+
+        string[] servers = [.. gauge.Instruments
+            .Select(instrument => instrument.Meter)
+            .Distinct()
+            .SelectMany(meter => meter.Tags ?? [])
+            .Where(tag => tag.Key == "server")
+            .Select(tag => (string)tag.Value!)
+            .Where(name => name.StartsWith("tag-", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal)];
+
+        Assert.Equal(["tag-s1", "tag-s2", "tag-s3"], servers);
+    }
+
+    // Goal: only the leader reports the progress of each follower, by id and by name.
+    [Fact]
+    public async Task The_leader_shows_how_far_every_follower_is()
+    {
+        using Gauge gauge = new("far-");
+        await using LocalCluster cluster = await StartAsync("far-");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer victim = cluster.Servers.First(server => server != leader);
+        LocalServer other = cluster.Servers.First(server => server != leader && server != victim);
+        CommandReply added = await AddAsync(leader);
+
+        IReadOnlyList<Measured> level = await Quick.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+            && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
+            && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
+
+        Assert.All(level, measured => Assert.Equal(leader.Name, measured.Server));
+        Assert.True(Has(level, "state", other, value => value == 1));
+        Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < Quick.SafetyNet.TotalSeconds));
+        double match = level.First(
+            measured => measured.Name == "raftsim.follower.match_index" && Is(measured, other)).Value;
+        Assert.True(Has(level, "next_index", other, value => value == match + 1));
+        Assert.Equal(new[] { victim.Name, other.Name }.Order(),
+            level.Select(measured => (string)measured.Tags["follower.name"]!).Distinct().Order());
+
+        await victim.KillAsync().WaitAsync(Quick.SafetyNet);
+        await AddAsync(leader);
+        await Quick.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+            && Has(shown, "lag", victim, value => value > 0)
+            && Has(shown, "lag", other, value => value == 0) ? shown : null));
+
+        IReadOnlyList<Measured> Followers() => [.. gauge.Collect()
+            .Where(measured => measured.Name.StartsWith("raftsim.follower.", StringComparison.Ordinal))];
+
+        static bool Is(Measured measured, LocalServer server) =>
+            (string)measured.Tags["follower.id"]! == server.Status.Id.Value
+            && (string)measured.Tags["follower.name"]! == server.Name;
+
+        static bool Has(IReadOnlyList<Measured> shown, string name, LocalServer server, Func<double, bool> isWished) =>
+            shown.Any(measured => measured.Name == "raftsim.follower." + name
+                && Is(measured, server) && isWished(measured.Value));
+    }
+
+    // Goal: each entry that a leader accepts has one commit latency, which is measured before the caller gets its
+    // reply. The first entry of a log is not a proposal, so it has none.
+    [Fact]
+    public async Task Every_entry_that_the_leader_accepted_has_one_commit_latency()
+    {
+        using Gauge gauge = new("commits");
+        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.Name = "commits");
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        for (int i = 0; i < 10; i++)
+        {
+            CommandReply reply = Assert.IsType<CommandReply>(
+                await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+            Assert.InRange((ulong)gauge.Of("raftsim.commit.duration").Count,
+                reply.Index.Value - 1, server.Status.Commit.Value - 1);
+        }
+
+        Assert.All(gauge.Of("raftsim.commit.duration"),
+            measured => Assert.InRange(measured.Value, double.Epsilon, Quick.SafetyNet.TotalSeconds));
+        Assert.InRange(gauge.Of("raftsim.apply.duration").Count, 1, 10);
+        Assert.All(gauge.Of("raftsim.apply.duration"),
+            measured => Assert.InRange(measured.Value, 0, Quick.SafetyNet.TotalSeconds));
+    }
+
+    // Goal: only the leader measures commit latency. A follower that forwards a reply does not.
+    [Fact]
+    public async Task A_follower_has_no_commit_latency()
+    {
+        using Gauge gauge = new("replicates-");
+        await using LocalCluster cluster = await StartAsync("replicates-");
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await AddAsync(cluster.Servers.First(server => server != leader));
+
+        // The follower may deliver the reply before the leader has finished the step that sent it.
+        CommandReply reply = await AddAsync(leader);
+
+        IReadOnlyList<Measured> taken = gauge.Of("raftsim.commit.duration");
+
+        Assert.All(taken, measured => Assert.Equal(leader.Name, measured.Server));
+        Assert.InRange((ulong)taken.Count, reply.Index.Value - 1, leader.Status.Commit.Value - 1);
+    }
+
+    // Goal: the effects of real disks and connections are measured: syncs of files and folders, and the queues.
+    [Fact]
+    public async Task Syncs_and_queues_are_measured_with_files_and_TCP()
+    {
+        using Gauge gauge = new("real-");
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: folder.Path,
+            stateMachine: _ => new SumMachine(),
+            configure: options => options.Name = "real-" + options.Name);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await AddAsync(leader);
+
+        IReadOnlyList<Measured> shown = gauge.Collect();
+
+        foreach (string kind in new[] { "file", "folder" })
+        {
+            Assert.Contains(gauge.Of("raftsim.disk.sync.duration"), measured => measured is { Value: > 0 }
+                && measured.Server == leader.Name && (string)measured.Tags["kind"]! == kind);
+        }
+
+        foreach (string queue in new[] { "disk.queue", "apply.queue", "inbox" })
+        {
+            Assert.True(Assert.Single(shown,
+                measured => measured.Name == $"raftsim.{queue}.depth" && measured.Server == leader.Name).Value >= 0);
+        }
+
+        Assert.Contains(shown, measured => measured is { Name: "raftsim.transport.queue.depth", Value: >= 0 }
+            && measured.Server == leader.Name && measured.Tags["lane"] is "Control"
+            && cluster.Servers.Any(server => server != leader && measured.Tags["peer.address"] is string address
+                && address == server.Address.Value));
+    }
+
+    // Goal: a stopped server reports nothing, even if its meter still exists.
+    [Fact]
+    public async Task A_stopped_server_shows_nothing()
+    {
+        using Gauge gauge = new("stops");
+        await using ServiceProvider services = new ServiceCollection().AddMetrics().BuildServiceProvider();
+        RaftServerOptions options = new() { Name = "stops" };
+        Quick.Configure(options);
+        await using ServerHost server = new(options, meters: services.GetRequiredService<IMeterFactory>());
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        Assert.NotEmpty(gauge.Collect());
+
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+
+        Assert.Empty(gauge.Collect());
+    }
+
+    // Goal: `raftsim help metrics` lists exactly the existing instruments.
+    [Fact]
+    public async Task Help_lists_every_instrument_with_its_unit_and_kind()
+    {
+        using Gauge gauge = new("listed");
+        await using ServerHost server = Quick.Alone(configure: options => options.Name = "listed");
+
+        string[] made = [.. gauge.Instruments
+            .Select(static one => $"{one.Name} {one.Description} ({KindOf(one)}, {one.Unit})\n")
+            .Distinct().Order(StringComparer.Ordinal)];
+        Golden.Check("src/RaftSim.Cli/Help/metrics.txt", string.Concat(made));
+
+        static string KindOf(Instrument instrument)
+        {
+            string type = instrument.GetType().Name;
+            return type[..type.IndexOf('`', StringComparison.Ordinal)]
+                .Replace("Observable", "", StringComparison.Ordinal).ToLowerInvariant();
+        }
+    }
+
+    private static Task<LocalCluster> StartAsync(string prefix) => Quick.StartAsync(
+        hub: new LoopbackHub { EncodesMessages = true },
+        stateMachine: _ => new SumMachine(),
+        configure: options => options.Name = prefix + options.Name);
+
+    private static async Task<CommandReply> AddAsync(LocalServer through) =>
+        Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+}

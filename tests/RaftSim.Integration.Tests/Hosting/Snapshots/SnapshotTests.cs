@@ -1,0 +1,153 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests snapshots with real threads, sockets and files.</summary>
+public sealed class SnapshotTests
+{
+    private static readonly QueryRequest _question = new(new byte[] { 1 }, Stale: true);
+
+    // Goal: a server that was down while the log was compacted fetches the snapshot, and then gives the same answers as
+    // the others. The whole cluster can restart from its stored data (dissertation §5.1 to §5.3).
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_server_that_was_away_fetches_a_snapshot_and_starts_from_it_again(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
+            {
+                options.SnapshotEntries = 20;
+                options.SnapshotChunkBytes = 64;
+                options.TrailingEntries = 5;
+                Quick.KeepDeadServers(options);
+            }, engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer away = cluster.Servers.First(server => server != leader);
+        await away.StopAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.AddAsync(leader, times: 100);
+
+        Task fetched = Heard(cluster, away, "fetched from the leader");
+        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await fetched.WaitAsync(Quick.SafetyNet);
+        await UntilSumAsync(cluster, away, 100);
+
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        Assert.All(cluster.Servers, server => Assert.Single(
+            Directory.EnumerateFiles(Path.Combine(folder.Path, server.Name), "*.snap", SearchOption.AllDirectories)));
+        Task[] restored =
+            [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(restored).WaitAsync(Quick.SafetyNet);
+        foreach (LocalServer server in cluster.Servers)
+        {
+            await UntilSumAsync(cluster, server, 100);
+        }
+    }
+
+    // Goal: a log that does not fit into the memory is read back from the files, for a follower and after a restart.
+    [Fact]
+    public async Task A_log_larger_than_the_memory_is_sent_and_applied_again()
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
+            {
+                options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
+                Quick.KeepDeadServers(options);
+            });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer away = cluster.Servers.First(server => server != leader);
+        await away.StopAsync().WaitAsync(Quick.SafetyNet);
+        ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
+            .WaitAsync(Quick.SafetyNet);
+        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+
+        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await UntilSumAsync(cluster, away, 100);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
+    }
+
+    // Goal: a state machine without snapshots is reported once, and nothing else changes.
+    [Fact]
+    public async Task A_state_machine_that_takes_no_snapshots_keeps_its_log()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            servers: 1,
+            stateMachine: _ => new SumMachine { TakesNone = true },
+            configure: options => options.SnapshotEntries = 5);
+        int told = 0;
+        using IDisposable subscription = cluster.Subscribe((_, raised) =>
+            told += raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed } ? 1 : 0);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        for (int i = 1; i <= 30; i++)
+        {
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        }
+
+        Assert.InRange(told, 0, 1);
+        Assert.Equal(LogIndex.Zero, server.Status.LogStart.Index);
+    }
+
+    // Goal: if a state machine cannot restore a snapshot that the other servers have taken, its server stops with the reason.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_state_machine_that_cannot_restore_stops_its_server(string engine)
+    {
+        bool takesNone = false;
+        await using LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: _ => new SumMachine { TakesNone = takesNone }, configure: options =>
+            {
+                options.SnapshotEntries = 20;
+                options.TrailingEntries = 5;
+                Quick.KeepDeadServers(options);
+            }, engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer away = cluster.Servers.First(server => server != leader);
+        await away.StopAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.AddAsync(leader, times: 100);
+
+        takesNone = true;
+        Task stopped = Heard(
+            cluster, away, "the snapshot cannot be restored: the state machine failed: restores nothing");
+        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await stopped.WaitAsync(Quick.SafetyNet);
+    }
+
+    // Goal: if a state machine fails to release a captured state, its server stops with the reason, but the process continues.
+    [Fact]
+    public async Task A_state_machine_that_cannot_release_a_snapshot_stops_its_server()
+    {
+        await using ServerHost server = Quick.Alone(
+            new SumMachine { FailsToRelease = true }, options => options.SnapshotEntries = 5);
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        for (int i = 0; i < 10; i++)
+        {
+            await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        }
+
+        ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
+            () => server.Completion.WaitAsync(Quick.SafetyNet));
+        Assert.Equal("the state machine failed to release a snapshot: still in use", failure.Message);
+    }
+
+    private static Task Heard(LocalCluster cluster, LocalServer server, string text)
+    {
+        TaskCompletionSource heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.Subscribe((from, raised) =>
+        {
+            if (from == server && raised.Text.Contains(text, StringComparison.Ordinal))
+            {
+                heard.TrySetResult();
+            }
+        });
+        return heard.Task;
+    }
+
+    private static Task<object> UntilSumAsync(LocalCluster cluster, LocalServer server, long sum) =>
+        Quick.UntilAsync(cluster, async () =>
+            await server.RequestAsync(_question) is QueryReply reply && SumMachine.SumOf(reply) == sum ? new object() : null);
+}

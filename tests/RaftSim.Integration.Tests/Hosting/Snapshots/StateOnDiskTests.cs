@@ -1,0 +1,402 @@
+using System.Collections.Concurrent;
+using System.Text;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests state machines that keep their state on disk, with real threads and files.</summary>
+public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly ConcurrentDictionary<string, FileSum> _machines = new(StringComparer.Ordinal);
+    private Func<string, bool> _isInMemory = static _ => false;
+    private Action<FileSum> _prepare = static _ => { };
+    private Action<RaftServerOptions> _configure = static _ => { };
+    private LocalCluster _cluster = null!;
+
+    private FileSum Machine => _machines["s1"];
+
+    private int Captures => _machines.Values.Sum(static machine => machine.Captures);
+
+    private string StateFile => Path.Combine(_folder.Path, "s1", "state", FileSum.FileName);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync().AsTask();
+
+    public void Dispose() => _folder.Dispose();
+
+    // Goal: the log is dropped without a snapshot of the state. A restart applies only what was not durable, and a session still
+    // knows the answer to a command that is no longer in the log.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_restart_applies_only_what_follows(string engine)
+    {
+        LocalServer server = await StartAsync(engine);
+        LogIndex session = Assert.IsType<SessionReply>(await AskAsync(server, new OpenSessionRequest(Duration.Seconds(600))))
+            .Session;
+        ProposeRequest once = SumMachine.Add(100) with { Session = new SessionNumber(session, 1, 1) };
+        await AskAsync(server, once);
+        await AddAsync(server, times: 30);
+        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal((true, 0), (Machine.IsDisposed, Machine.Captures));
+
+        _prepare = static machine => machine.Lags = true;
+        await StartAgainAsync(server);
+        Assert.Equal(100, SumMachine.SumOf(await AskAsync(server, once)));
+        LogIndex unsaved = await AddAsync(server, times: 1);
+        Assert.Equal([unsaved], Machine.Applied);
+
+        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await StartAgainAsync(server);
+        Assert.Equal(131, await SumAsync(server));
+        Assert.Equal([unsaved], Machine.Applied);
+        Assert.Empty(Machine.Restores);
+    }
+
+    // Goal: the log is kept as long as the state machine has not made it durable, and no longer.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_log_is_kept_until_the_state_is_durable(string engine)
+    {
+        _prepare = static machine => machine.Lags = true;
+        LocalServer server = await StartAsync(engine);
+        LogIndex last = await AddAsync(server, times: 50);
+        await UntilAsync(() => Machine.Persisted.Any(index => index >= last));
+        Assert.Equal(LogIndex.Zero, server.Status.Snapshot.Index);
+
+        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        _prepare = static _ => { };
+        await StartAgainAsync(server);
+        Assert.Equal(50, await SumAsync(server));
+        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
+    }
+
+    // Goal: a leader takes one snapshot when a follower needs it, whether that keeps its state on disk or in memory. Afterwards
+    // no server has a state on disk twice.
+    [Theory]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, false)]
+    public async Task A_snapshot_is_taken_when_a_follower_needs_one(string engine, bool isInMemory)
+    {
+        LocalServer leader = await StartAsync(engine, servers: 3);
+        LocalServer away = _cluster.Servers.First(server => server != leader);
+        await away.KillAsync().WaitAsync(Quick.SafetyNet);
+        _isInMemory = name => isInMemory && name == away.Name;
+        LogIndex last = await Quick.AddAsync(leader, times: 150);
+        await UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
+        Assert.Equal(0, Captures);
+        using Elections elections = new(_cluster);
+
+        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.UntilAsync(_cluster, async () =>
+            await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
+            && SumMachine.SumOf(reply) == 150 ? reply : null);
+        Assert.InRange(Captures, 1, elections.Leaders.Length);
+        Assert.Equal(
+            isInMemory ? [] : [(true, RestoreReason.Leader)],
+            _machines[away.Name].Restores.Select(restore => (restore.Index >= last, restore.Reason)).Distinct());
+        Assert.InRange(_machines[away.Name].Restores.Count, 0, Captures);
+        await UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
+    }
+
+    // Goal: a leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_slow_follower_needs_only_one_snapshot(string engine)
+    {
+        LocalServer leader = await StartAsync(engine, servers: 3);
+        LocalServer slow = _cluster.Servers.First(server => server != leader);
+        await slow.KillAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.AddAsync(leader, times: 100);
+        await UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
+        using Elections elections = new(_cluster);
+
+        using ManualResetEventSlim mayLoad = new();
+        TaskCompletionSource fetched = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _prepare = machine => machine.Restoring = () =>
+        {
+            fetched.TrySetResult();
+            mayLoad.Wait(Quick.SafetyNet);
+        };
+        await slow.StartAsync().WaitAsync(Quick.SafetyNet);
+        await fetched.Task.WaitAsync(Quick.SafetyNet);
+        LogIndex last = await Quick.AddAsync(leader, times: 100);
+        await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
+        mayLoad.Set();
+        await UntilAsync(() => slow.Status.Applied >= last);
+        Assert.InRange(Captures, 1, elections.Leaders.Length);
+        Assert.Equal(200, SumMachine.SumOf(await AskAsync(slow, new QueryRequest(new byte[1], Stale: true))));
+        Assert.True(Captures > 1 || _machines[slow.Name].Applied.Count == 100, "the rest has not come from the log");
+    }
+
+    // Goal: a data folder with a checkpoint of format 1 and a stub opens with its state and its session.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_stored_folder_opens(string engine)
+    {
+        await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _folder.Path);
+        LocalServer server = await StartAsync(engine);
+        Assert.Equal(130, await SumAsync(server));
+        LogIndex session = new(engine == Engines.Builtin ? 3UL : 5UL);
+        ProposeRequest repeated = SumMachine.Add(100) with { Session = new SessionNumber(session, 1, 1) };
+        Assert.Equal(100, SumMachine.SumOf(await AskAsync(server, repeated)));
+        Assert.Empty(Machine.Applied);
+    }
+
+    // Goal: an operator's restore is stored together with its checkpoint, so a crash right after it changes nothing. If the
+    // commit fails, the next start repeats it. No backup is made in the middle, because it would store half a restore.
+    [Theory]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.DotNext, false)]
+    [InlineData(Engines.Builtin, true)]
+    public async Task A_restore_survives_a_crash(string engine, bool fails)
+    {
+        LocalServer server = await StartAsync(engine);
+        await AddAsync(server, times: 2);
+        SavedPartReply saved = Assert.IsType<SavedPartReply>(await AskAsync(server, new SaveSnapshotRequest(Stale: false)));
+        await AddAsync(server, times: 3);
+        LogIndex restore = Assert.IsType<CommandReply>(
+            await StepAsync(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
+        Assert.Equal(
+            new ErrorReply(ServerErrorKind.Refused, "a state on disk cannot be saved during a restore"),
+            await AskAsync(server, new SaveSnapshotRequest(Stale: false)));
+        await StepAsync(new(RestoreVerb.Write, restore), saved.Content);
+        await AddAsync(server, times: 30);
+        LogIndex commit = Assert.IsType<CommandReply>(await StepAsync(new(RestoreVerb.Verify, restore, 1))).Index.Next;
+        Assert.All(Machine.Persisted, index => Assert.True(index < restore));
+
+        (Machine.Lags, Machine.Fails) = (true, fails);
+        Assert.Equal(fails, await StepAsync(new(RestoreVerb.Commit, restore, 1)) is ErrorReply);
+        (LogIndex, RestoreReason)[] told = [(commit, RestoreReason.Operator)];
+        Assert.Equal(fails ? [] : told, Machine.Restores);
+        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await StartAgainAsync(server);
+        Assert.Equal(2, await SumAsync(server));
+        Assert.Equal(fails ? told : [], Machine.Restores);
+
+        Task<ServerReply> StepAsync(RestoreStep step, ReadOnlyMemory<byte> payload = default) =>
+            AskAsync(server, new RestoreSnapshotRequest(step, payload));
+    }
+
+    // Goal: a server moves from a state in memory to one on disk by loading its snapshot once. The way back is refused.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_state_moves_from_memory_to_disk(string engine)
+    {
+        _isInMemory = static _ => true;
+        LocalServer server = await StartAsync(engine);
+        await AddAsync(server, times: 30);
+        await UntilAsync(() => server.Status.Snapshot.Index > LogIndex.Zero);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+
+        _isInMemory = static _ => false;
+        await StartAgainAsync(server);
+        Assert.Equal(30, await SumAsync(server));
+        (LogIndex index, RestoreReason reason) = Assert.Single(Machine.Restores);
+        Assert.Equal(RestoreReason.Start, reason);
+        Assert.All(Machine.Applied, applied => Assert.True(applied > index));
+        await UntilAsync(() => HasOnlyStub(server));
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+
+        _isInMemory = static _ => true;
+        await RequireRefusalAsync(server, "is on disk, but this server has no IDiskStateMachine");
+    }
+
+    // Goal: a state that is missing, too old, damaged or from another data folder is never used.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_state_that_does_not_fit_the_log_is_refused(string engine)
+    {
+        LocalServer server = await StartAsync(engine);
+        await AddAsync(server, times: 1);
+        await PersistAsync(server);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        byte[] old = await File.ReadAllBytesAsync(StateFile);
+        await StartAgainAsync(server);
+        await AddAsync(server, times: 40);
+        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 20);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        byte[] good = await File.ReadAllBytesAsync(StateFile);
+
+        File.Delete(StateFile);
+        await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but it is missing: put the state back");
+        await File.WriteAllBytesAsync(StateFile, old);
+        await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but it ends at index \d+: ");
+        await File.WriteAllBytesAsync(StateFile, good[..^1]);
+        await RequireRefusalAsync(server, "cannot be opened: its checkpoint is damaged: the checksum");
+        await File.WriteAllBytesAsync(StateFile, good);
+        await StartAgainAsync(server);
+        Assert.Equal(41, await SumAsync(server));
+
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        Directory.Delete(Path.Combine(_folder.Path, "s1"), recursive: true);
+        Directory.CreateDirectory(Path.GetDirectoryName(StateFile)!);
+        await File.WriteAllBytesAsync(StateFile, good);
+        await RequireRefusalAsync(server, "the state on disk belongs to another data folder");
+    }
+
+    // Goal: a state machine is woken after a restart, although no command follows its checkpoint.
+    [Fact]
+    public async Task A_state_on_disk_is_woken_after_a_restart()
+    {
+        LocalServer server = await StartAsync(Engines.Builtin);
+        await AskAsync(server, SumMachine.Add(-3_600_000));
+        await PersistAsync(server);
+        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+
+        // This brings the time of waking forward from an hour to the past.
+        StoredFolder.Overwrite(Path.GetDirectoryName(StateFile)!, FileSum.FileName, 0, BitConverter.GetBytes(-1L));
+        await StartAgainAsync(server);
+        await Quick.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
+    }
+
+    // Goal: a backup waits for a state that takes longer to copy than any other request may take.
+    [Fact]
+    public async Task A_backup_waits_for_a_slow_copy()
+    {
+        using ManualResetEventSlim mayCopy = new();
+        _prepare = machine => machine.Capturing = () => mayCopy.Wait(Quick.SafetyNet);
+        _configure = static options =>
+            (options.RequestTimeout, options.RpcHoldTimeout) = (Duration.Seconds(1), Duration.Seconds(1));
+        LocalServer server = await StartAsync(Engines.Builtin);
+        await UntilAsync(() => server.Status.Applied > LogIndex.Zero);
+        Task<ServerReply> saving = AskAsync(server, new SaveSnapshotRequest(Stale: true));
+        Assert.IsType<ErrorReply>(await AskAsync(server, new QueryRequest(new byte[1], Stale: true)));
+        mayCopy.Set();
+        Assert.IsType<SavedPartReply>(await saving);
+    }
+
+    // Goal: a save through a follower waits for as long as the leader copies its state.
+    [Fact]
+    public async Task A_follower_waits_for_a_slow_copy()
+    {
+        using ManualResetEventSlim mayCopy = new();
+        TaskCompletionSource copying = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _prepare = machine => machine.Capturing = () =>
+        {
+            copying.TrySetResult();
+            mayCopy.Wait(Quick.SafetyNet);
+        };
+        _configure = static options => (options.RequestTimeout, options.RpcHoldTimeout, options.ElectionTimeout) =
+            (Duration.Seconds(1), Duration.Seconds(1), Duration.Seconds(60));
+        await StartAsync(Engines.Builtin, servers: 2);
+        LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        Task<ServerReply> saving;
+        do
+        {
+            // On a busy machine, the time may be up before the leader has confirmed the read.
+            saving = AskAsync(_cluster.Servers.First(server => server != leader), new SaveSnapshotRequest(Stale: false));
+        }
+        while (await Task.WhenAny(copying.Task, saving) == saving);
+
+        for (int timeouts = 0; timeouts < 2; timeouts++)
+        {
+            Assert.IsType<ErrorReply>(await AskAsync(leader, new QueryRequest(new byte[1], Stale: true)));
+        }
+
+        mayCopy.Set();
+        Assert.IsType<SavedPartReply>(await saving);
+    }
+
+    // Goal: a state machine that cannot persist stops its server, and loses nothing.
+    [Fact]
+    public async Task A_failure_to_persist_stops_the_server()
+    {
+        LocalServer server = await StartAsync(Engines.Builtin);
+        await AddAsync(server, times: 1);
+        Machine.Fails = true;
+        await PersistAsync(server);
+        await UntilAsync(() => !server.IsRunning);
+        Assert.Matches(@"the state machine failed to store its state of index \d+: no space", server.Failure!.Message);
+        Assert.Equal(0, Machine.Captures);
+        await StartAgainAsync(server);
+        Assert.Equal(1, await SumAsync(server));
+    }
+
+    // Goal: the tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
+    [Fact]
+    public async Task The_survivor_of_two_is_recovered()
+    {
+        LocalServer survivor = await StartAsync(Engines.Builtin, servers: 2);
+        await Quick.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+        await AddAsync(survivor, times: 100);
+        await UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
+        await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+
+        string[] folder = ["--data-dir", survivor.Name];
+        await InProcess.EndAsync(0, _folder.Path, null, ["storage", "inspect", .. folder]);
+        Assert.Contains(
+            "it is a stub, because the state machine keeps the state on disk",
+            (await InProcess.EndAsync(0, _folder.Path, null, ["storage", "verify", .. folder])).Out,
+            StringComparison.Ordinal);
+        await InProcess.EndAsync(
+            0, _folder.Path, null, ["storage", "recover", .. folder, "--peers", survivor.Address.Value, "--yes"]);
+        await StartAgainAsync(survivor);
+        Assert.Equal(100, await SumAsync(survivor));
+    }
+
+    private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
+        server.RequestAsync(request).WaitAsync(Quick.SafetyNet);
+
+    // A backup begins with that.
+    private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
+
+    private static async Task<long> SumAsync(LocalServer server) =>
+        SumMachine.SumOf(await AskAsync(server, new QueryRequest(new byte[1])));
+
+    // Returns the index of the last command.
+    private static async Task<LogIndex> AddAsync(LocalServer server, int times)
+    {
+        LogIndex last = LogIndex.Zero;
+        for (int i = 0; i < times; i++)
+        {
+            last = Assert.IsType<CommandReply>(await AskAsync(server, SumMachine.Add(1))).Index;
+        }
+
+        return last;
+    }
+
+    private static async Task RequireRefusalAsync(LocalServer server, string pattern) => Assert.Matches(
+        pattern, (await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync().WaitAsync(Quick.SafetyNet))).Message);
+
+    private bool HasOnlyStub(LocalServer server) =>
+        new DirectoryInfo(Path.Combine(_folder.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
+            is [{ Exists: true } file] && file.Length < 512 + FileSum.StateBytes;
+
+    private Task UntilAsync(Func<bool> holds) => Quick.UntilAsync(_cluster, holds);
+
+    // Returns the leader.
+    private async Task<LocalServer> StartAsync(string engine, int servers = 1)
+    {
+        _cluster = await Quick.StartAsync(servers, _folder.Path, new LoopbackHub(), MachineOf, Configure, engine);
+        return await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+
+        void Configure(RaftServerOptions options)
+        {
+            options.SnapshotEntries = 10;
+            options.TrailingEntries = 2;
+            options.SegmentBytes = options.Engine is null ? 4_096 : options.SegmentBytes;
+            Quick.KeepDeadServers(options);
+            _configure(options);
+        }
+    }
+
+    private async Task StartAgainAsync(LocalServer server)
+    {
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+    }
+
+    private IStateMachine MachineOf(string name)
+    {
+        FileSum machine = _machines[name] = new();
+        _prepare(machine);
+        return _isInMemory(name) ? new SumMachine() : machine;
+    }
+}

@@ -1,0 +1,90 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests versions of a state machine on real servers.</summary>
+public sealed class CodeVersionTests
+{
+    // Goal: a command is refused with the name of the old server until that is upgraded. Downgraded again, it stops
+    // with one line.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_version_is_used_only_when_all_have_it(string engine)
+    {
+        using TemporaryFolder folder = new();
+        int lastVersion = 1;
+        await using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            Servers = 3,
+            DataFolder = folder.Path,
+            StateMachine = name => new VersionedMachine(name.EndsWith('3') ? lastVersion : 2),
+            Configure = Quick.Defaults(engine),
+        });
+        TaskCompletionSource<string> fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using IDisposable watching = cluster.Subscribe((_, raised) =>
+        {
+            if (raised.Kind == ServerEventKind.Fatal)
+            {
+                fatal.TrySetResult(raised.Text);
+            }
+        });
+        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer last = cluster.Servers[2];
+        ProposeRequest twice = new(VersionedMachine.Twice);
+        ErrorReply refusal = await Quick.UntilAsync(cluster, async () =>
+            await cluster.Servers[0].RequestAsync(twice) is ErrorReply { Reason: ReasonCode.CommandRefused } error
+                ? error
+                : null);
+        Assert.EndsWith($"but {last.Name} has version 1: upgrade it first", refusal.Text, StringComparison.Ordinal);
+
+        await RestartAsync(2);
+        await Quick.UntilAsync(cluster, async () => await last.RequestAsync(twice) as CommandReply);
+
+        await RestartAsync(1);
+        Assert.Equal(
+            $"{last.Name} has version 1 of the state machine, but the cluster has used version 2: upgrade this server",
+            await fatal.Task.WaitAsync(Quick.SafetyNet));
+        await Quick.UntilAsync(cluster, async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
+
+        async Task RestartAsync(int version)
+        {
+            await last.StopAsync().WaitAsync(Quick.SafetyNet);
+            lastVersion = version;
+
+            // An old server may learn of the new version even before its start has completed.
+            Exception? failure = await Record.ExceptionAsync(() => last.StartAsync().WaitAsync(Quick.SafetyNet));
+            Assert.True(failure is null || (version == 1 && failure is ServerFailedException), failure?.ToString());
+        }
+    }
+
+    // Goal: an archive is refused by a cluster that is older than its state, and accepted by one that is not.
+    [Fact]
+    public async Task An_archive_requires_the_version_that_it_has_used()
+    {
+        await using MemoryStream archive = new();
+        await using (ServerHost source = Quick.Alone(new VersionedMachine(2)))
+        {
+            await source.StartAsync();
+            await using ClientSession session = await new RaftClient(source).OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+            await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(Quick.SafetyNet);
+            Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
+        }
+
+        Assert.Contains("the saved state requires version 2", (await RestoreAsync(1))?.Text, StringComparison.Ordinal);
+        Assert.Null(await RestoreAsync(2));
+
+        async Task<ErrorReply?> RestoreAsync(int version)
+        {
+            await using ServerHost target = Quick.Alone(new VersionedMachine(version));
+            await target.StartAsync();
+            await using ClientSession session = await new RaftClient(target).OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+            await using MemoryStream state = new();
+            archive.Position = 0;
+            ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+            ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);
+            await session.ApplyAsync(VersionedMachine.Add).WaitAsync(Quick.SafetyNet);
+            return error;
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using System.Text;
+
+namespace RaftSim.TestUtilities;
+
+/// <summary>Gives a parser inputs that <see cref="Mutator"/> has made, and checks what every parser promises.</summary>
+/// <param name="BytesPerByte">The bytes that the parser may allocate for each byte or character of its input.</param>
+/// <param name="FixedBytes">The bytes that it may allocate for any input.</param>
+internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
+{
+    // Smaller than any stack in the product, so that recursion without a limit overflows it.
+    private const int StackBytes = 512 << 10;
+    private const int ShownMax = 2_000;
+
+    /// <summary>The number of mutated inputs.</summary>
+    public int Count { get; init; } = 5_000;
+
+    /// <summary>Determines the inputs.</summary>
+    public ulong Seed { get; init; } = 1;
+
+    /// <summary>The length of the longest refusal.</summary>
+    public int LineMax { get; init; } = 1_000;
+
+    /// <summary>Checks a parser of bytes.</summary>
+    /// <param name="samples">Inputs that it accepts.</param>
+    /// <param name="parse">Returns the line of a refusal, or <see langword="null"/> for a result. It must not throw, and
+    /// must do its work on the calling thread.</param>
+    public void Bytes(IReadOnlyList<byte[]> samples, Func<byte[], string?> parse) => Run(
+        samples, new Mutator(Seed).Bytes(samples).Take(Count), parse, static input => input.Length, Convert.ToHexString);
+
+    /// <summary>Checks a parser of text, as <see cref="Bytes"/> does.</summary>
+    public void Texts(IReadOnlyList<string> samples, Func<string, string?> parse) => Run(
+        samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Visible);
+
+    /// <summary>Checks a parser of JSON, as <see cref="Texts"/> does and with other values in each place of a sample.</summary>
+    public void Json(IReadOnlyList<string> samples, Func<string, string?> parse)
+    {
+        Run(samples, Mutator.JsonValues(samples.MaxBy(static one => one.Length)!), parse, static input => input.Length, Visible);
+        Texts(samples, parse);
+    }
+
+    private static string Visible(string text) => text
+        .Aggregate(new StringBuilder(), static (all, c) => c is < ' ' or > '~' ? all.Append($"\\u{(int)c:x4}") : all.Append(c))
+        .ToString();
+
+    private static string Cut(string text) => text.Length > ShownMax ? text[..ShownMax] + "..." : text;
+
+    private void Run<T>(
+        IReadOnlyList<T> samples, IEnumerable<T> inputs, Func<T, string?> parse, Func<T, int> lengthOf, Func<T, string> show)
+    {
+        T current = samples[0];
+        Exception? failure = null;
+        Thread thread = new(
+            () =>
+            {
+                try
+                {
+                    // This also fills the parser's caches, which are not counted.
+                    Assert.All(samples, sample => Assert.Null(parse(sample)));
+                    int refused = inputs.Count(input => Check(current = input, parse, lengthOf(input)));
+                    Assert.True(refused > 0, "no input was refused");
+                }
+                catch (Exception e)
+                {
+                    failure = e;
+                }
+            },
+            StackBytes) { IsBackground = true };
+        thread.Start();
+        string? problem = thread.Join(TimeSpan.FromMinutes(3)) ? failure?.ToString() : "the parser hangs";
+        if (problem is not null)
+        {
+            Assert.Fail($"seed {Seed}, input of length {lengthOf(current)}: {Cut(show(current))}\n{problem}");
+        }
+    }
+
+    // Returns whether the input was refused.
+    private bool Check<T>(T input, Func<T, string?> parse, int length)
+    {
+        long bound = FixedBytes + (BytesPerByte * length);
+        (string? line, long allocated) = Measure(input, parse);
+        if (allocated > bound)
+        {
+            // The first use of a path may load code or fill a cache.
+            (line, allocated) = Measure(input, parse);
+        }
+
+        Assert.True(allocated <= bound, $"{allocated} bytes were allocated, but at most {bound} are allowed");
+        if (line is not null && (line.Length == 0 || line.Length > LineMax || line.Any(char.IsControl)))
+        {
+            Assert.Fail($"the refusal of {line.Length} characters is not one clear line: {Cut(Visible(line))}");
+        }
+
+        return line is not null;
+    }
+
+    private static (string? Line, long Allocated) Measure<T>(T input, Func<T, string?> parse)
+    {
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        string? line = parse(input);
+        return (line, GC.GetAllocatedBytesForCurrentThread() - before);
+    }
+}
