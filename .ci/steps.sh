@@ -32,22 +32,31 @@ beside() {
   flock "$work/steps" cat "$work/$1.log"
 }
 
-# The README's test command, on the output of the lint build. Counts the tests.
+# run_tests NAME OPTION...: the README's test command, on the output of the lint build. Counts the tests.
 run_tests() {
-  local skipped projects expected
-  mkfifo "$work/tests.pipe"
-  tee "$work/tests.log" < "$work/tests.pipe" &
-  step tests env Lint=true dotnet test RaftSim.sln > "$work/tests.pipe"
+  local name=$1 passing failing skipped projects expected
+  shift
+  mkfifo "$work/$name.pipe"
+  tee "$work/$name.results" < "$work/$name.pipe" &
+  step "$name" env Lint=true dotnet test RaftSim.sln "$@" > "$work/$name.pipe"
   wait
-  read -r passed failed skipped projects < <(awk '
+  read -r passing failing skipped projects < <(awk '
     match($0, /^(Passed|Failed|Skipped)! +- Failed: +[0-9]+, Passed: +[0-9]+, Skipped: +[0-9]+/) {
       line = substr($0, RSTART, RLENGTH); gsub(/[^0-9]+/, " ", line); split(line, n, " ")
       f += n[1]; p += n[2]; s += n[3]; k++ }
-    END { print p + 0, f + 0, s + 0, k + 0 }' "$work/tests.log")
+    END { print p + 0, f + 0, s + 0, k + 0 }' "$work/$name.results")
+  passed=$((passed + passing)) failed=$((failed + failing))
+  [ "$failing" -eq 0 ] || touch "$work/$name.counted"
   expected=$(ls -d tests/*.Tests | wc -l)
   # A test host that died prints no summary, and a skipped test never runs: neither may look green.
-  [ "$projects" -eq "$expected" ] || echo "1 0 tests: $projects of $expected projects reported" >> "$work/steps"
-  [ "$skipped" -eq 0 ] || echo "1 0 tests: $skipped were skipped" >> "$work/steps"
+  [ "$projects" -eq "$expected" ] || echo "1 0 $name: $projects of $expected projects reported" >> "$work/steps"
+  [ "$skipped" -eq 0 ] || echo "1 0 $name: $skipped were skipped" >> "$work/steps"
+}
+
+# Runs the quick tier, and then the extended one.
+run_both_tiers() {
+  run_tests quick-tests
+  run_tests extended-tests --no-build --filter Tier=Extended
 }
 
 # Prints the time of each step, then what failed, then the counts, and exits. A step that failed counts as one failed test.
@@ -60,13 +69,12 @@ finish() {
   printf '%3d:%02d  in all\n' $((SECONDS / 60)) $((SECONDS % 60))
 
   # The tests that failed, and what ended a test host.
-  grep -sv 'Long Running Test' "$work/tests.log" \
-    | grep -E -A 12 '^ *Failed [^ ]+ ?.*\[|run was aborted|process crashed|Unhandled exception' | cut -c1-300 | head -60
-  local counted=$failed
+  grep -shE -A 12 '^ *Failed [^ ]+ ?.*\[|run was aborted|process crashed|Unhandled exception' "$work"/*.results \
+    | cut -c1-300 | head -60
   while read -r code seconds name; do
     [ "$code" -ne 0 ] || continue
-    [ ! -f "$work/$name.log" ] || [ "$name" = tests ] || tail -n 15 "$work/$name.log" | cut -c1-300
-    [ "$name" = tests ] && [ "$counted" -gt 0 ] || failed=$((failed + 1))
+    [ ! -f "$work/$name.log" ] || tail -n 15 "$work/$name.log" | cut -c1-300
+    [ -f "$work/$name.counted" ] || failed=$((failed + 1))
   done < "$work/steps"
   awk '$1 != 0 { code = $1; $1 = $2 = ""; sub(/^ +/, "")
     print "FAILED: " $0 (code == 124 ? " (it did not end in time)" : " (exit code " code ")") }' "$work/steps"

@@ -22,3 +22,4 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test RaftSim.sln
+      - run: dotnet test RaftSim.sln --no-build --filter Tier=Extended

@@ -6,14 +6,15 @@ using static Microsoft.CodeAnalysis.CSharp.SyntaxFactory;
 namespace RaftSim.Mutations;
 
 /// <summary>
-/// Puts the patches of <c>tests/tools/Mutants</c> behind switches. A member that a patch changes gets both bodies, and the members
-/// that it adds are always there.
+/// Puts the patches of <c>tests/tools/Mutants</c> behind switches. A member that a patch changes gets both bodies, and the
+/// members that it adds are always there.
 /// </summary>
 internal static class PlantedBugs
 {
     private const string Header = "+++ b/";
 
-    public static IEnumerable<string> NamesIn(string root) => Directory.GetFiles(Path.Combine(root, "tests/tools/Mutants"), "*.patch")
+    public static IEnumerable<string> NamesIn(string root) => Directory
+        .GetFiles(Path.Combine(root, "tests/tools/Mutants"), "*.patch")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal);
 
     public static Bug Read(CoreSource source, string name)

@@ -83,7 +83,7 @@ internal static class Program
         Option<int> first = Number("--first", "The first seed", 1);
         Option<int> seeds = Number("--seeds", "How many worlds look for each bug at most", 1000);
         Option<string[]> only = Only();
-        Command command = new("planted", "Measures the processor time that default worlds need for the bugs of tests/tools/Mutants.")
+        Command command = new("planted", "Measures the processor time that default worlds need for the planted bugs.")
         {
             against, first, seeds, only,
         };

@@ -54,7 +54,7 @@ public sealed class ClusterClientOptions
     /// <summary>Gets a line for each problem that no call reports, such as a watch that waits for the cluster.</summary>
     public Action<string>? Log { get; set; }
 
-    /// <summary>The clock for retries and locks.</summary>
+    /// <summary>The clock for timeouts, retries and locks.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>Returns an environment variable, or the option of a command that overrides it.</summary>

@@ -25,9 +25,10 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
     private const int DiskBytes = 16;
     private const byte Welcome = 1;
 
-    private static readonly TimeSpan _greetingTimeout = TimeSpan.FromSeconds(2);
-
     private volatile Routes _routes = new([], default);
+
+    /// <summary>How long an accepted connection may take to send its greeting.</summary>
+    public TimeSpan GreetingTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Where the members are. Any thread may set this.</summary>
     public Routes Routes
@@ -84,7 +85,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
     {
         try
         {
-            using CancellationTokenSource timeout = new(_greetingTimeout);
+            using CancellationTokenSource timeout = new(GreetingTimeout);
             if (await IsWelcomeAsync(stream, timeout.Token).ConfigureAwait(false))
             {
                 await stream.WriteAsync(new[] { Welcome }, timeout.Token).ConfigureAwait(false);

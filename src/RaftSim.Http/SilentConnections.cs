@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace RaftSim.Http;
 
@@ -12,22 +13,26 @@ namespace RaftSim.Http;
 internal static class SilentConnections
 {
     /// <summary>Closes each connection to the endpoint that has sent no byte within this time.</summary>
-    public static void CloseAfter(this ListenOptions listen, TimeSpan timeout) => listen.Use(next => async connection =>
+    public static void CloseAfter(this ListenOptions listen, TimeSpan timeout)
     {
-        if (await HasSpokenAsync(connection, timeout).ConfigureAwait(false))
+        TimeProvider time = listen.ApplicationServices.GetService<TimeProvider>() ?? TimeProvider.System;
+        listen.Use(next => async connection =>
         {
-            await next(connection).ConfigureAwait(false);
-        }
-    });
+            if (await HasSpokenAsync(connection, timeout, time).ConfigureAwait(false))
+            {
+                await next(connection).ConfigureAwait(false);
+            }
+        });
+    }
 
-    private static async Task<bool> HasSpokenAsync(ConnectionContext connection, TimeSpan timeout)
+    private static async Task<bool> HasSpokenAsync(ConnectionContext connection, TimeSpan timeout, TimeProvider time)
     {
         // When the web server stops, it waits for every connection that does not react to this token.
         CancellationToken stopping =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
+        using CancellationTokenSource late = new(timeout, time);
         using CancellationTokenSource deadline =
-            CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed);
-        deadline.CancelAfter(timeout);
+            CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed, late.Token);
         try
         {
             PipeReader input = connection.Transport.Input;

@@ -2,11 +2,11 @@ namespace RaftSim.Tests;
 
 public sealed class Crc32CTests
 {
-    // Goal: the checksum is the standard one, which stored files and older servers depend on.
+    // The checksum is the standard one, which stored files and older servers depend on.
     [Fact]
     public void The_checksum_of_the_nine_digits_is_the_known_one() => Assert.Equal(0xE3069283, Crc32C.Compute("123456789"u8));
 
-    // Goal: long data, which is read in several blocks at a time, has the checksum that the definition gives bit by bit.
+    // Long data, which is read in several blocks at a time, has the checksum that the definition gives bit by bit.
     [Fact]
     public void Data_of_any_length_has_the_checksum_of_the_definition()
     {

@@ -2,7 +2,6 @@ namespace RaftSim.Tests;
 
 public sealed class DurationRoundingTests
 {
-    // Goal: a measured duration is shown with only the digits that a reader can use.
     [Theory]
     [InlineData("0s", "0s")]
     [InlineData("999ns", "999ns")]
@@ -16,7 +15,7 @@ public sealed class DurationRoundingTests
     public void A_duration_is_rounded_to_three_digits_or_to_whole_seconds(string exact, string rounded) =>
         Assert.Equal(rounded, Duration.Parse(exact).Rounded().ToString());
 
-    // Goal: a text such as "1s is more than 1s" never appears.
+    // A text such as "1s is more than 1s" never appears.
     [Theory]
     [InlineData("34.467722ms", "1ms", "34.5ms")]
     [InlineData("1.0001s", "1s", "1.01s")]

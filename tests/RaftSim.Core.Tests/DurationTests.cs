@@ -12,7 +12,7 @@ public sealed class DurationTests
 
     public static TheoryData<string> Cases => VectorTable.Names("go-duration");
 
-    // Goal: durations are formatted and parsed as in Go (Go package time: Duration.String, ParseDuration).
+    // Durations are formatted and parsed as in Go (Go package time: Duration.String, ParseDuration).
     [Theory]
     [MemberData(nameof(Cases))]
     public void Published_test_vectors_pass(string name)
@@ -31,7 +31,7 @@ public sealed class DurationTests
         Assert.Equal(nanos.ValueKind == JsonValueKind.Null ? 0 : nanos.GetInt64(), duration.Nanos);
     }
 
-    // Goal: edge cases are formatted as in Go, including the smallest duration (Go package time, Duration.String).
+    // Edge cases are formatted as in Go, including the smallest duration (Go package time, Duration.String).
     [Theory]
     [InlineData(0, "0s")]
     [InlineData(1, "1ns")]
@@ -47,7 +47,7 @@ public sealed class DurationTests
     [InlineData(long.MinValue, "-2562047h47m16.854775808s")]
     public void The_text_matches_the_format_of_Go(long nanos, string text) => Assert.Equal(text, new Duration(nanos).ToString());
 
-    // Goal: every form that Go accepts is parsed with the same value (Go package time, ParseDuration).
+    // Every form that Go accepts is parsed with the same value (Go package time, ParseDuration).
     [Theory]
     [InlineData("0", 0)]
     [InlineData("+0", 0)]
@@ -81,7 +81,7 @@ public sealed class DurationTests
     [InlineData("-2562047h47m16.854775808s", long.MinValue)]
     public void The_formats_of_Go_are_parsed(string text, long nanos) => Assert.Equal(nanos, Duration.Parse(text).Nanos);
 
-    // Goal: errors have Go's words and the quotes of its package time, because operators compare them.
+    // Errors have Go's words and the quotes of its package time, because operators compare them.
     [Theory]
     [InlineData("", "time: invalid duration \"\"")]
     [InlineData("-", "time: invalid duration \"-\"")]
@@ -113,7 +113,6 @@ public sealed class DurationTests
         Assert.Equal(error, Assert.Throws<FormatException>(() => Duration.Parse(text)).Message);
     }
 
-    // Goal: a configuration can also use .NET's format where it has only one meaning.
     [Theory]
     [InlineData("1m30s", 90_000)]
     [InlineData(" 1m30s ", 90_000)]
@@ -124,7 +123,7 @@ public sealed class DurationTests
     public void A_configuration_may_have_the_text_of_a_TimeSpan(string text, long milliseconds) =>
         Assert.Equal(Duration.Milliseconds(milliseconds), _converter.ConvertFromInvariantString(text));
 
-    // Goal: texts that .NET parses in surprising ways are refused: "2" as two days, "00:02" as two minutes.
+    // Texts that .NET parses in surprising ways are refused: "2" as two days, "00:02" as two minutes.
     [Theory]
     [InlineData("")]
     [InlineData("2")]
@@ -140,7 +139,6 @@ public sealed class DurationTests
         Assert.Equal("must be a duration such as 200ms, 10s or 1m30s", refusal.Message);
     }
 
-    // Goal: formatting and parsing any duration gives the same value, including the extremes.
     [Fact]
     public void Formatting_and_parsing_round_trip()
     {

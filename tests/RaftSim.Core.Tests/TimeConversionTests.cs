@@ -3,7 +3,6 @@ namespace RaftSim.Tests;
 /// <summary>Tests the conversions to and from the types of .NET.</summary>
 public sealed class TimeConversionTests
 {
-    // Goal: a duration keeps its length both ways, but for the part below a tick.
     [Theory]
     [InlineData(0, 0)]
     [InlineData(1_500_000_099, 15_000_000)]
@@ -16,7 +15,6 @@ public sealed class TimeConversionTests
         Assert.Equal(ticks * 100, back.Nanos);
     }
 
-    // Goal: a moment is the same both ways, whatever its offset, and rounds to the earlier tick.
     [Fact]
     public void A_wall_time_converts_to_a_date_and_back()
     {
@@ -28,7 +26,6 @@ public sealed class TimeConversionTests
         Assert.Equal(WallTime.None, WallTime.FromDateTimeOffset(DateTimeOffset.MinValue));
     }
 
-    // Goal: a value that does not fit is refused, not wrapped around.
     [Fact]
     public void A_value_out_of_range_throws()
     {

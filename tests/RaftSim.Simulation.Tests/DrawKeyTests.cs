@@ -45,17 +45,16 @@ public sealed class DrawKeyTests
     private static readonly Type[] _groups =
         [.. typeof(Draw).Assembly.GetTypes().Where(type => type.Name.EndsWith("Key", StringComparison.Ordinal))];
 
-    // Goal: no two decisions depend on each other by accident, apart from the known ones.
+    // No two decisions depend on each other by accident, apart from the known ones.
     [Fact]
     public void No_two_decisions_of_a_draw_share_a_key() => Assert.Equal(
         _known.Order(StringComparer.Ordinal), _groups.SelectMany(SharedKeys).Order(StringComparer.Ordinal));
 
-    // Goal: the random order of all servers has all keys from its first one on.
+    // The random order of all servers has all keys from its first one on.
     [Fact]
     public void No_decision_of_a_strike_has_a_key_of_the_order() =>
         Assert.Empty(_groups.Where(typeof(StrikeKey).IsAssignableFrom).SelectMany(KeysAfterOrder));
 
-    // Goal: the rule finds keys with the same value in one class, and in a class and the one that it derives from.
     [Fact]
     public void A_shared_key_is_detected()
     {
@@ -63,7 +62,7 @@ public sealed class DrawKeyTests
         Assert.Equal(["DerivedKey.Server = SampleKey.Size"], SharedKeys(typeof(DerivedKey)));
     }
 
-    // Goal: the rule finds a key that belongs to the order, and accepts the first key of the order itself.
+    // The rule finds a key that belongs to the order, and accepts the first key of the order itself.
     [Fact]
     public void A_key_of_the_order_is_detected() => Assert.Equal(["LateKey.Place"], KeysAfterOrder(typeof(LateKey)));
 

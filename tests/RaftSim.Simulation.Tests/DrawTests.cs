@@ -2,7 +2,7 @@ namespace RaftSim.Simulation.Tests;
 
 public sealed class DrawTests
 {
-    // Goal: a random decision depends only on its key, so leaving one out changes no other.
+    // A random decision depends only on its key, so leaving one out changes no other.
     [Fact]
     public void A_draw_is_a_function_of_its_key()
     {
@@ -13,7 +13,6 @@ public sealed class DrawTests
         Assert.Equal(before, Draw.Of(42, Concern.Network).At(3).At(9).Bits(1));
     }
 
-    // Goal: each combination of seed, concern, part and number has its own random bits.
     [Fact]
     public void Different_keys_give_different_bits()
     {
@@ -29,7 +28,6 @@ public sealed class DrawTests
         }
     }
 
-    // Goal: the distribution that is computed with integers has the requested mean within a few per cent, and a long tail.
     [Fact]
     public void Around_has_the_given_mean_and_a_long_tail()
     {
@@ -48,7 +46,6 @@ public sealed class DrawTests
         Assert.True(longest > 700_000_000);
     }
 
-    // Goal: a chance given in thousandths occurs that often.
     [Theory]
     [InlineData(0)]
     [InlineData(10)]

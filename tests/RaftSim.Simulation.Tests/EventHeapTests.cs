@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests;
 
 public sealed class EventHeapTests
 {
-    // Goal: events are returned in the order of (time, sequence), regardless of the order in which they were added.
     [Fact]
     public void Events_come_in_order_of_time_and_then_of_scheduling() =>
         Prop.ForAll(Gen.Choose(0, 50).ListOf().ToArbitrary(), times =>
@@ -29,7 +28,7 @@ public sealed class EventHeapTests
             Assert.Equal(0, heap.Count);
         }).Check(Property.Config);
 
-    // Goal: the heap stays ordered when events are added and removed alternately, as in a world.
+    // The heap stays ordered when events are added and removed alternately, as in a world.
     [Fact]
     public void Alternating_pops_and_pushes_keep_the_order()
     {
@@ -55,7 +54,6 @@ public sealed class EventHeapTests
         }
     }
 
-    // Goal: time never goes back, and an event scheduled for the past happens now.
     [Fact]
     public void Time_moves_to_the_next_event_and_then_to_the_limit()
     {

@@ -2,7 +2,7 @@ namespace RaftSim.Simulation.Tests;
 
 public sealed class FaultPlanTests
 {
-    // Goal: the text of a plan, as used in replay commands, can be parsed back into the same plan.
+    // The text of a plan, as used in replay commands, can be parsed back into the same plan.
     [Theory]
     [InlineData("all")]
     [InlineData("none")]
@@ -14,7 +14,6 @@ public sealed class FaultPlanTests
         Assert.Equal(text, plan.ToString());
     }
 
-    // Goal: every kind of fault can be selected by its own name.
     [Fact]
     public void Every_kind_can_be_asked_for_by_name()
     {
@@ -27,8 +26,9 @@ public sealed class FaultPlanTests
         Assert.Equal(Enum.GetValues<FaultKind>(), FaultCounts.Kinds.ToArray());
     }
 
-    // Goal: a world that does not draw a kind is the same without that kind, so a new fault leaves most seeds as they are.
+    // A world that does not draw a kind is the same without that kind, so a new fault leaves most seeds as they are.
     [Fact]
+    [Extended]
     public void A_kind_changes_only_the_worlds_that_draw_it() => Assert.All(FaultPlan.All.Kinds, kind =>
     {
         FaultPlan others = FaultPlan.Of([.. FaultPlan.All.Kinds.Except([kind])]) with { IsSwarm = true };
@@ -40,7 +40,6 @@ public sealed class FaultPlanTests
             SimWorld.Swarm(seed, faults: others).Run(Duration.Seconds(10)).TraceHash));
     });
 
-    // Goal: an unknown name is rejected with the list of valid names.
     [Theory]
     [InlineData("")]
     [InlineData("earthquake")]

@@ -3,7 +3,6 @@ namespace RaftSim.Simulation.Tests;
 /// <summary>Tests the list that grows in pages.</summary>
 public sealed class PagedListTests
 {
-    // Goal: the pages contain the same items as a list after any sequence of additions and removals, across page boundaries.
     [Fact]
     public void A_paged_list_behaves_like_a_list()
     {

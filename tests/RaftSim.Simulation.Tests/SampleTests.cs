@@ -8,12 +8,11 @@ namespace RaftSim.Simulation.Tests;
 /// <summary>Shows how to use the simulator, from a first useful run to your own state machine and your own promise.</summary>
 public sealed class SampleTests
 {
-    // Goal: a first useful simulation needs only a few lines. All faults strike for a minute, and nothing is lost.
+    // A first useful simulation needs only a few lines. All faults strike for a minute, and nothing is lost.
     [Fact]
     public void One_line_runs_a_cluster_through_every_fault() =>
         new SimWorld(seed: 42, servers: 5).WithFaults(FaultPlan.All).Run(Duration.Seconds(60)).RequireSuccess();
 
-    // Goal: a first script. An acknowledged command survives a crash of the leader.
     [Fact]
     public void A_first_script_runs()
     {
@@ -28,7 +27,6 @@ public sealed class SampleTests
         Assert.Equal(1UL, ((TallyMachine)world.StateMachine(world.Leader!.Value)).Count);
     }
 
-    // Goal: your own state machine keeps your own promise under your own workload.
     [Fact]
     public void A_custom_state_machine_and_checker_run()
     {
@@ -41,7 +39,7 @@ public sealed class SampleTests
         Assert.True(promise.Transfers > 100, $"{promise.Transfers} transfers show little");
     }
 
-    // Goal: the same holds in many worlds with different settings. Your options are applied after those that the seed decides.
+    // The same holds in many worlds with different settings. Your options are applied after those that the seed decides.
     [Fact]
     public void A_custom_state_machine_and_checker_run_in_many_worlds()
     {

@@ -2,7 +2,6 @@ namespace RaftSim.Simulation.Tests;
 
 public sealed class SimClockTests
 {
-    // Goal: a deadline is reached at the first moment at which the server's own clock shows it, even if the clock drifts.
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
@@ -21,7 +20,6 @@ public sealed class SimClockTests
         }
     }
 
-    // Goal: a missing deadline is never reached.
     [Fact]
     public void The_clock_never_reaches_the_time_Never() =>
         Assert.Equal(long.MaxValue, new SimClock(1, 2, 300).WhenShows(MonoTime.Never));

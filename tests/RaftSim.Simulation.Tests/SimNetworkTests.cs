@@ -7,7 +7,6 @@ public sealed class SimNetworkTests
     private readonly Timeline _timeline = new(new EventHeap());
     private readonly FaultCounts _counts = new();
 
-    // Goal: without faults, every message arrives once and in the order of sending, but not at once.
     [Fact]
     public void A_calm_network_delivers_everything_in_order()
     {
@@ -17,7 +16,6 @@ public sealed class SimNetworkTests
         Assert.True(_timeline.Now > 0);
     }
 
-    // Goal: the same seed treats the same messages in the same way, and a different seed does not.
     [Fact]
     public void The_fate_of_messages_depends_only_on_the_seed()
     {
@@ -33,7 +31,6 @@ public sealed class SimNetworkTests
         Assert.NotEqual(Run(3), Run(4));
     }
 
-    // Goal: each fault of single messages has its effect, and is counted.
     [Fact]
     public void Messages_are_lost_repeated_and_reordered_as_asked()
     {
@@ -58,7 +55,6 @@ public sealed class SimNetworkTests
         Assert.True(_counts[FaultKind.Reorder] > 0);
     }
 
-    // Goal: a decision about one message does not depend on the decisions about others.
     [Fact]
     public void Losing_a_message_leaves_the_others_as_they_were()
     {
@@ -77,7 +73,6 @@ public sealed class SimNetworkTests
         Assert.Subset(all.ToHashSet(), some.ToHashSet());
     }
 
-    // Goal: a partition loses only messages that cross it, including those in flight when it begins.
     [Fact]
     public void A_partition_drops_the_messages_that_cross_it()
     {
@@ -94,7 +89,6 @@ public sealed class SimNetworkTests
         Assert.Equal(10, Receive(network).Count);
     }
 
-    // Goal: a block affects only one direction.
     [Fact]
     public void A_block_affects_one_direction()
     {
@@ -109,7 +103,6 @@ public sealed class SimNetworkTests
         Assert.Equal(10, Receive(network).Count);
     }
 
-    // Goal: a link that was cut twice works again after two repairs, and healing repairs everything.
     [Fact]
     public void Cuts_of_a_link_are_counted()
     {
@@ -128,7 +121,7 @@ public sealed class SimNetworkTests
         Assert.Equal(10, Receive(network).Count);
     }
 
-    // Goal: if healing ends a cut that later also ends on schedule, the second end does not cancel a newer cut.
+    // If healing ends a cut that later also ends on schedule, the second end does not cancel a newer cut.
     [Fact]
     public void Ending_a_cut_twice_does_not_affect_the_next_one()
     {
@@ -141,8 +134,6 @@ public sealed class SimNetworkTests
         Assert.Empty(Receive(network));
     }
 
-    // Goal: a broken connection loses the messages in flight on it, in both directions, but no later messages and none
-    // on other connections.
     [Fact]
     public void A_broken_connection_loses_the_messages_in_flight()
     {
@@ -156,7 +147,6 @@ public sealed class SimNetworkTests
         Assert.Equal(10, Receive(network).Count);
     }
 
-    // Goal: a link with low bandwidth needs time for every byte, and refuses messages that would wait too long.
     [Fact]
     public void Low_bandwidth_delays_messages_and_bounds_the_queue()
     {
@@ -172,7 +162,6 @@ public sealed class SimNetworkTests
         Assert.Equal(100, Receive(network).Count);
     }
 
-    // Goal: messages on other lanes arrive while the bulk lane is stalled.
     [Fact]
     public void Other_lanes_work_while_the_bulk_lane_stalls()
     {
@@ -183,7 +172,6 @@ public sealed class SimNetworkTests
         Assert.Equal([2], Receive(network));
     }
 
-    // Goal: the checksum detects damage in transit, which is counted and ends the connection. No damaged message ever arrives.
     [Fact]
     public void Damaged_messages_never_arrive()
     {
@@ -195,7 +183,6 @@ public sealed class SimNetworkTests
         Assert.True(arrived < 1_000 - (int)_counts[FaultKind.CorruptFrame]);
     }
 
-    // Goal: a late copy arrives long after the message itself, which arrives as usual.
     [Fact]
     public void A_late_duplicate_arrives_much_later()
     {
@@ -209,7 +196,6 @@ public sealed class SimNetworkTests
         Assert.Contains(arrivals, arrival => arrival.Time > Duration.Seconds(20).Nanos);
     }
 
-    // Goal: a slow link and a slow network both delay messages, and the longer delay counts.
     [Fact]
     public void A_slow_network_delays_messages()
     {
@@ -224,7 +210,7 @@ public sealed class SimNetworkTests
         Assert.All(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(1).Nanos));
     }
 
-    // Goal: a message to an unknown address is refused at once, as the transport interface requires.
+    // A message to an unknown address is refused at once, as the transport interface requires.
     [Fact]
     public void An_unknown_address_is_refused()
     {

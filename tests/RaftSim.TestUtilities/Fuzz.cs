@@ -48,6 +48,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
         IReadOnlyList<T> samples, IEnumerable<T> inputs, Func<T, string?> parse, Func<T, int> lengthOf, Func<T, string> show)
     {
         T current = samples[0];
+        int started = 0;
         Exception? failure = null;
         Thread thread = new(
             () =>
@@ -56,7 +57,12 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
                 {
                     // This also fills the parser's caches, which are not counted.
                     Assert.All(samples, sample => Assert.Null(parse(sample)));
-                    int refused = inputs.Count(input => Check(current = input, parse, lengthOf(input)));
+                    int refused = inputs.Count(input =>
+                    {
+                        current = input;
+                        Interlocked.Increment(ref started);
+                        return Check(input, parse, lengthOf(input));
+                    });
                     Assert.True(refused > 0, "no input was refused");
                 }
                 catch (Exception e)
@@ -66,7 +72,15 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
             },
             StackBytes) { IsBackground = true };
         thread.Start();
-        string? problem = thread.Join(TimeSpan.FromMinutes(3)) ? failure?.ToString() : "the parser hangs";
+
+        // Only a single input can hang: the whole run may take any time. Unlike the test runner, this names the input.
+        bool hangs = false;
+        for (int seen = -1; !hangs && !thread.Join(TimeSpan.FromMinutes(5)); seen = Volatile.Read(ref started))
+        {
+            hangs = seen == Volatile.Read(ref started);
+        }
+
+        string? problem = hangs ? "the parser hangs" : failure?.ToString();
         if (problem is not null)
         {
             Assert.Fail($"seed {Seed}, input of length {lengthOf(current)}: {Cut(show(current))}\n{problem}");

@@ -14,7 +14,8 @@ namespace RaftSim.Cli.Commands;
 /// <param name="request">The request of the simulation.</param>
 /// <param name="hashes">The output for the trace hash of every seed, if requested.</param>
 /// <param name="terminal">The terminal for progress and results.</param>
-internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, Terminal terminal)
+/// <param name="workers">The number of worlds that run at a time. Default: one per core.</param>
+internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, Terminal terminal, int? workers = null)
 {
     private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _tellEvery = TimeSpan.FromSeconds(5);
@@ -23,7 +24,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
     private readonly Lock _lock = new();
     private readonly long _startedAt = terminal.Time.GetTimestamp();
     private readonly SeedWorker[] _workers =
-        [.. Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new SeedWorker(terminal.Time))];
+        [.. Enumerable.Range(0, workers ?? Environment.ProcessorCount).Select(_ => new SeedWorker(terminal.Time))];
 
     private readonly SortedSet<ulong> _underWay = [];
     private readonly CampaignRecord _record = CampaignReport.Begin(request);
@@ -42,7 +43,8 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
         terminal.Out.Flush();
         CancellationToken interruption = terminal.CatchInterruption();
         using CancellationTokenRegistration stop = interruption.Register(Stop);
-        SeedWorker? hanging = Watch([.. _workers.Select(worker => Task.Run(() => Work(worker)))]);
+        SeedWorker? hanging = Watch([.. _workers.Select(worker => Task.Factory.StartNew(
+            () => Work(worker), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default))]);
         string progress = Progress();
         WriteHashes();
         Save();

@@ -67,8 +67,8 @@ internal sealed class ApiLink : IDisposable
     public async Task<ApiReply> ExchangeAsync(
         HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation)
     {
-        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limited.CancelAfter(limit);
+        using CancellationTokenSource timeout = new(limit, _options.Time);
+        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
             using HttpRequestMessage request = RequestFor(method, path);
@@ -162,8 +162,8 @@ internal sealed class ApiLink : IDisposable
     // that has TLS as it is. A connection to a proxy gets none here.
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limited.CancelAfter(ConnectLimit);
+        using CancellationTokenSource timeout = new(ConnectLimit, _options.Time);
+        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         NetworkStream plain;
         try
         {

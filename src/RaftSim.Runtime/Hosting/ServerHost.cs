@@ -364,7 +364,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         try
         {
-            await apply.Ended.WaitAsync(_options.RequestTimeout.ToTimeSpan()).ConfigureAwait(false);
+            await apply.Ended.WaitAsync(_options.RequestTimeout.ToTimeSpan(), _options.SystemTime).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -7,7 +7,6 @@ namespace RaftSim.Tests.Autopilot;
 // the original has no such check.
 public sealed class ActionRecheckTests
 {
-    // Goal: a promotion is issued only for a healthy server without a vote that the policy still wants to promote.
     [Theory]
     [InlineData("failed", "it is no longer healthy (it is marked as failed)", ReasonCode.Unhealthy)]
     [InlineData("slow", "it is no longer healthy (last contact 1s ago, more than LastContactThreshold 200ms)",
@@ -27,7 +26,6 @@ public sealed class ActionRecheckTests
         Assert.Contains(new EventCode(EventAction.Promote, EventPhase.Dropped, reason), bench.Codes);
     }
 
-    // Goal: a removal is issued only while the server is dead, the limits hold and a live majority remains.
     [Theory]
     [InlineData("alive", "it is alive again", ReasonCode.IsBack)]
     [InlineData("removed", "it is no longer in the Raft configuration", ReasonCode.NotInConfiguration)]
@@ -48,7 +46,7 @@ public sealed class ActionRecheckTests
         Assert.Contains(new EventCode(EventAction.RemoveFailed, EventPhase.Dropped, reason), bench.Codes);
     }
 
-    // Goal: without any change the same rounds do issue the second action. This proves that the tests above can fail.
+    // Without any change the same rounds do issue the second action. This proves that the tests above can fail.
     [Fact]
     public void Nothing_is_dropped_when_nothing_changed()
     {
@@ -61,7 +59,6 @@ public sealed class ActionRecheckTests
         Assert.Equal(2, removals.Actions.Count);
     }
 
-    // Goal: a stale server that membership has learned of since is no longer removed as stale.
     [Fact]
     public void Stale_server_that_became_known_is_left_to_the_next_round()
     {
@@ -74,7 +71,7 @@ public sealed class ActionRecheckTests
         Assert.Equal(AutopilotActionKind.RemoveFailed, bench.Actions[^1].Kind);
     }
 
-    // Goal: of 5 voters with 3 dead the original removes two, through a configuration of 4 voters of which only 2 are
+    // Of 5 voters with 3 dead the original removes two, through a configuration of 4 voters of which only 2 are
     // alive. Ours does not, because a live majority must remain after every step.
     [Fact]
     public void Removal_that_leaves_no_live_majority_is_not_issued()
@@ -93,7 +90,6 @@ public sealed class ActionRecheckTests
         Assert.Empty(bench.Events);
     }
 
-    // Goal: the leader's autopilot never removes the leader, even if membership no longer lists it.
     [Fact]
     public void Leader_is_not_removed()
     {
@@ -104,7 +100,7 @@ public sealed class ActionRecheckTests
         Assert.Contains("did not remove stale server s1: it is the leader", bench.Events);
     }
 
-    // Goal: a removal counts immediately, even if membership carries it out later (raft-autopilot, shared budget).
+    // A removal counts immediately, even if membership carries it out later (raft-autopilot, shared budget).
     [Fact]
     public void A_pending_removal_is_counted()
     {
@@ -124,7 +120,6 @@ public sealed class ActionRecheckTests
             "did not remove failed server s5: removing it would leave 2 voters, fewer than MinQuorum 3", bench.Events);
     }
 
-    // Goal: a demotion is dropped if the server leads, or if no healthy majority would remain.
     [Theory]
     [InlineData("s1", "it is the leader, and leadership must be transferred first")]
     [InlineData("s2", "only 1 of the 2 remaining voters would be healthy, which is not a majority")]
@@ -139,7 +134,6 @@ public sealed class ActionRecheckTests
         Assert.Contains($"did not demote {server}: {why}", bench.Events);
     }
 
-    // Goal: a voter that the majority does not need is demoted once, although the plan lists its demotion twice.
     [Fact]
     public void Unhealthy_voter_is_demoted_once()
     {
@@ -152,7 +146,7 @@ public sealed class ActionRecheckTests
         Assert.Equal(AutopilotActionKind.Demote, demotion.Kind);
     }
 
-    // Goal: a healthy voter is not demoted before one that has failed since the round was planned, because the cluster
+    // A healthy voter is not demoted before one that has failed since the round was planned, because the cluster
     // would tolerate fewer failures in between. The next round demotes them in the right order.
     [Fact]
     public void Healthy_voter_is_not_demoted_before_one_that_has_failed_since()
@@ -173,7 +167,6 @@ public sealed class ActionRecheckTests
         Assert.Equal(["s2", "s5", "s3"], bench.Actions.Select(action => action.Server.ToString()));
     }
 
-    // Goal: leadership is transferred only to a healthy voter.
     [Theory]
     [InlineData("s2", "it is not healthy (it is marked as failed)")]
     [InlineData("s3", "it is not a voter")]
@@ -192,7 +185,7 @@ public sealed class ActionRecheckTests
         Assert.Equal(AutopilotActionKind.TransferLeadership, Assert.Single(bench.Actions).Kind);
     }
 
-    // Goal: old stats do not make a server look as if it lagged when the log grows fast. The check compares them with
+    // Old stats do not make a server look as if it lagged when the log grows fast. The check compares them with
     // the end of the log from their own round.
     [Fact]
     public void Old_stats_are_not_compared_with_a_newer_log_index()

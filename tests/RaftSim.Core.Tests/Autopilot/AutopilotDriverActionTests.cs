@@ -5,7 +5,7 @@ namespace RaftSim.Tests.Autopilot;
 
 public sealed class AutopilotDriverActionTests
 {
-    // Goal: autopilot changes nothing before one reconcile interval has passed (raft-autopilot, run loop).
+    // Autopilot changes nothing before one reconcile interval has passed (raft-autopilot, run loop).
     [Fact]
     public void First_round_of_actions_comes_one_interval_after_the_start()
     {
@@ -23,7 +23,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Contains("promoted s2", bench.Events);
     }
 
-    // Goal: once autopilot has run for a while, a new server waits for its stabilization time (raft-autopilot,
+    // Once autopilot has run for a while, a new server waits for its stabilization time (raft-autopilot,
     // ServerStabilizationTime).
     [Fact]
     public void Newcomer_waits_for_its_stabilization_time()
@@ -40,7 +40,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(new ServerId("s3"), Assert.Single(bench.Actions).Server);
     }
 
-    // Goal: the stabilization time starts again whenever a server's health flaps (Nomad documentation of StableSince).
+    // The stabilization time starts again whenever a server's health flaps (Nomad documentation of StableSince).
     [Fact]
     public void Newcomer_that_flaps_waits_again()
     {
@@ -59,7 +59,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(new ServerId("s3"), Assert.Single(bench.Actions).Server);
     }
 
-    // Goal: a fast-growing log does not delay a promotion. The stats of the last round are compared with the end of the
+    // A fast-growing log does not delay a promotion. The stats of the last round are compared with the end of the
     // log from that round, even on the tick that begins the next round.
     [Fact]
     public void Busy_log_does_not_hold_up_a_promotion()
@@ -71,7 +71,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Single(bench.Actions);
     }
 
-    // Goal: autopilot makes one configuration change at a time (dissertation §4.1), and starts the next when that one
+    // Autopilot makes one configuration change at a time (dissertation §4.1), and starts the next when that one
     // is complete.
     [Fact]
     public void One_action_is_in_flight()
@@ -87,7 +87,7 @@ public sealed class AutopilotDriverActionTests
         Assert.NotEqual(bench.Actions[0].Id, bench.Actions[1].Id);
     }
 
-    // Goal: on the same tick, promotions come before removals (raft-autopilot, run loop).
+    // On the same tick, promotions come before removals (raft-autopilot, run loop).
     [Fact]
     public void Dead_servers_are_removed_after_the_promotions()
     {
@@ -98,7 +98,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Contains("removing failed server s3: it is marked as failed", bench.Events);
     }
 
-    // Goal: a health monitor sees a server fail before autopilot removes it. A failure that no published state has
+    // A health monitor sees a server fail before autopilot removes it. A failure that no published state has
     // shown yet waits for the next round.
     [Fact]
     public void No_server_is_removed_before_a_health_check_has_found_it_dead()
@@ -118,7 +118,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(new ServerId("s3"), Assert.Single(bench.Actions).Server);
     }
 
-    // Goal: a failed action ends its own round, but not the prune on the same tick (raft-autopilot, reconcile and prune
+    // A failed action ends its own round, but not the prune on the same tick (raft-autopilot, reconcile and prune
     // on one tick).
     [Fact]
     public void Failed_action_ends_the_round_but_not_the_prune()
@@ -141,7 +141,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(new ServerId("s3"), bench.Actions[2].Server);
     }
 
-    // Goal: if the removal of a failed server fails, the round continues with the next removal, because the original
+    // If the removal of a failed server fails, the round continues with the next removal, because the original
     // only logs the error. If the removal of a stale server fails, the round ends, because the cluster itself refused.
     [Fact]
     public void A_removal_that_membership_refuses_does_not_end_the_round()
@@ -161,7 +161,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Single(bench.Actions);
     }
 
-    // Goal: rounds that fall due while an action is in flight run as a single round once it completes.
     [Fact]
     public void Overdue_rounds_merge_into_one()
     {
@@ -179,7 +178,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(["s2", "s3"], bench.Actions.Select(action => action.Server.ToString()));
     }
 
-    // Goal: when leadership ends, the rest of the round is dropped, and a late completion does not revive it.
     [Fact]
     public void Stop_in_the_middle_drops_the_round()
     {
@@ -197,7 +195,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Single(bench.Actions);
     }
 
-    // Goal: the completion of an action from an earlier run does not complete an action of this run.
     [Fact]
     public void Completion_of_an_earlier_run_is_ignored()
     {
@@ -215,7 +212,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(2, bench.Actions.Count);
     }
 
-    // Goal: several prune requests lead to one prune, which does not wait for the next tick (published case
+    // Several prune requests lead to one prune, which does not wait for the next tick (published case
     // prune-request-is-queued).
     [Fact]
     public void Prune_requests_merge()
@@ -232,7 +229,7 @@ public sealed class AutopilotDriverActionTests
         Assert.True(bench.Driver.NextDeadline > bench.Now);
     }
 
-    // Goal: a prune request during an action in flight is remembered, and does not make the caller tick in a busy loop.
+    // A prune request during an action in flight is remembered, and does not make the caller tick in a busy loop.
     [Fact]
     public void Prune_request_waits_for_the_action_in_flight()
     {
@@ -251,7 +248,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(["s4", "s3"], bench.Actions.Select(action => action.Server.ToString()));
     }
 
-    // Goal: a stopped driver ignores prune requests.
     [Fact]
     public void Prune_request_while_stopped_is_dropped()
     {
@@ -261,7 +257,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Empty(bench.Actions);
     }
 
-    // Goal: while reconciliation is off, autopilot changes nothing but still monitors health. It resumes when
+    // While reconciliation is off, autopilot changes nothing but still monitors health. It resumes when
     // reconciliation is on again (published case reconciliation-can-be-re-enabled).
     [Fact]
     public void Reconciliation_can_be_switched_off_and_on()
@@ -278,7 +274,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(2, bench.Actions.Count);
     }
 
-    // Goal: switching reconciliation off during a round drops the rest of that round.
     [Fact]
     public void Switching_off_in_the_middle_drops_the_rest()
     {
@@ -292,7 +287,6 @@ public sealed class AutopilotDriverActionTests
         Assert.Contains("did not promote s3: reconciliation is off", bench.Events);
     }
 
-    // Goal: a dead server that MinQuorum protects is kept, and the reason is reported once instead of every round.
     [Fact]
     public void Refusal_is_reported_once()
     {
@@ -308,7 +302,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Single(bench.Actions);
     }
 
-    // Goal: a round without a leader reports once why it does nothing (raft-autopilot, reconcile).
+    // A round without a leader reports once why it does nothing (raft-autopilot, reconcile).
     [Fact]
     public void A_round_without_a_state_reports_the_problem()
     {

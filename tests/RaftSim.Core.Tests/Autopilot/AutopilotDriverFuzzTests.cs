@@ -46,7 +46,7 @@ public sealed class AutopilotDriverFuzzTests
         Restart,
     }
 
-    // Goal: at most one action is in flight, every action is justified when it is issued, no server is asked twice
+    // At most one action is in flight, every action is justified when it is issued, no server is asked twice
     // within about an interval, and after every tick the deadline is in the future.
     [Fact]
     public void Invariants_hold_in_every_order_of_events() =>

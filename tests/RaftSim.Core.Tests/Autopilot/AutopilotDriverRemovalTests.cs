@@ -6,7 +6,7 @@ namespace RaftSim.Tests.Autopilot;
 /// <summary>Servers that leave the Raft configuration, and the health history that autopilot keeps of them.</summary>
 public sealed class AutopilotDriverRemovalTests
 {
-    // Goal: a server that was removed and comes back, perhaps with another disk, counts as first seen at its return,
+    // A server that was removed and comes back, perhaps with another disk, counts as first seen at its return,
     // even between two states. Its earlier health history was dropped with it (raft-autopilot, StableSince is set when
     // a server is first seen).
     [Fact]
@@ -26,7 +26,7 @@ public sealed class AutopilotDriverRemovalTests
         Assert.Equal(state.Find(new("s3"))!.Health, bench.Driver.State!.Find(new("s3"))!.Health);
     }
 
-    // Goal: a server that is added again after its failure was shown is a new one. It is not removed before a state has shown
+    // A server that is added again after its failure was shown is a new one. It is not removed before a state has shown
     // that it is dead, too.
     [Fact]
     public void A_server_that_was_added_again_is_not_removed_for_an_earlier_failure()

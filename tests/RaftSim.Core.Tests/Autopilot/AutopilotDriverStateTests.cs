@@ -7,7 +7,7 @@ public sealed class AutopilotDriverStateTests
 {
     private static readonly Duration Second = Duration.Seconds(1);
 
-    // Goal: the leader sends itself no request; its contact is 0 and its log is the reference (raft-autopilot, health
+    // The leader sends itself no request; its contact is 0 and its log is the reference (raft-autopilot, health
     // of the leader).
     [Fact]
     public void Single_server_has_its_state_at_once()
@@ -20,7 +20,7 @@ public sealed class AutopilotDriverStateTests
         Assert.True(leader.Health.Healthy);
     }
 
-    // Goal: a server that does not answer delays a state by at most half an interval (raft-autopilot,
+    // A server that does not answer delays a state by at most half an interval (raft-autopilot,
     // gatherNextStateInputs).
     [Fact]
     public void A_round_ends_after_half_an_interval_even_if_replies_are_missing()
@@ -38,7 +38,7 @@ public sealed class AutopilotDriverStateTests
         Assert.False(bench.Driver.State!.Find(new("s3"))!.Health.Healthy);
     }
 
-    // Goal: a state is computed in every interval, counted from the start, however long the answers take
+    // A state is computed in every interval, counted from the start, however long the answers take
     // (raft-autopilot, run loop).
     [Fact]
     public void Rounds_keep_a_fixed_cadence()
@@ -56,7 +56,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(Enumerable.Range(0, 10).Select(i => start + Second + (Duration.Seconds(2) * i)), bench.States);
     }
 
-    // Goal: rounds missed during a pause are skipped, and the schedule stays the same. A process that resumes must not
+    // Rounds missed during a pause are skipped, and the schedule stays the same. A process that resumes must not
     // send a burst of requests.
     [Fact]
     public void Missed_intervals_are_skipped()
@@ -71,7 +71,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(start + Duration.Seconds(8), bench.Driver.NextDeadline);
     }
 
-    // Goal: an early tick does nothing and keeps the deadline, because callers may tick at any time.
+    // An early tick does nothing and keeps the deadline, because callers may tick at any time.
     [Fact]
     public void Early_ticks_are_harmless()
     {
@@ -87,7 +87,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(deadline, bench.Driver.NextDeadline);
     }
 
-    // Goal: a lost reply costs a server one round only, because the driver waits for no reply longer than an interval.
+    // A lost reply costs a server one round only, because the driver waits for no reply longer than an interval.
     [Fact]
     public void Lost_reply_is_asked_for_again_in_the_next_round()
     {
@@ -103,7 +103,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(2, bench.States.Count);
     }
 
-    // Goal: the same holds if a round begins a little late and the next one on time.
+    // The same holds if a round begins a little late and the next one on time.
     [Fact]
     public void Lost_reply_costs_one_round_whenever_that_round_began()
     {
@@ -119,7 +119,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(bench["s3"].Stats, bench.Driver.State!.Find(new("s3"))!.Stats);
     }
 
-    // Goal: a late reply does not count as the server's present state, because each reply carries its round.
+    // A late reply does not count as the server's present state, because each reply carries its round.
     [Fact]
     public void Late_reply_of_an_older_round_is_ignored()
     {
@@ -144,7 +144,6 @@ public sealed class AutopilotDriverStateTests
         Assert.True(bench.Driver.State!.Healthy);
     }
 
-    // Goal: an older answer does not count for the open round, even if the server was not asked in that round.
     [Fact]
     public void Late_reply_does_not_end_a_later_round()
     {
@@ -166,7 +165,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(default, bench.Driver.State!.Find(new("s3"))!.Stats);
     }
 
-    // Goal: a second reply, or one from a server that was not asked, changes nothing, because transports may repeat
+    // A second reply, or one from a server that was not asked, changes nothing, because transports may repeat
     // messages.
     [Fact]
     public void Replies_count_once_and_only_from_servers_that_were_asked()
@@ -188,7 +187,6 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(new(3), bench.Driver.State!.Find(new("s2"))!.Stats.LastTerm);
     }
 
-    // Goal: a server gets at most one request within an interval, even when a pause brings two rounds close together.
     [Fact]
     public void Server_with_a_fresh_request_outstanding_is_skipped()
     {
@@ -205,7 +203,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(["s2"], bench.Asked.Select(asked => asked.Server.ToString()));
     }
 
-    // Goal: servers that left are not asked for stats, but failed and unknown ones are (raft-autopilot, aliveServers).
+    // Servers that left are not asked for stats, but failed and unknown ones are (raft-autopilot, aliveServers).
     [Fact]
     public void Only_servers_that_have_left_are_not_asked()
     {
@@ -220,7 +218,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(["s2", "s3"], bench.Asked.Select(asked => asked.Server.ToString()));
     }
 
-    // Goal: a server outside the Raft configuration is not asked for stats. If the driver waited for one that does not
+    // A server outside the Raft configuration is not asked for stats. If the driver waited for one that does not
     // answer, the first state of a new leader would be late.
     [Fact]
     public void Servers_outside_the_configuration_are_neither_asked_nor_awaited()
@@ -232,7 +230,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Single(bench.States);
     }
 
-    // Goal: answers are compared with the end of the log from before the requests (raft-autopilot, order of the
+    // Answers are compared with the end of the log from before the requests (raft-autopilot, order of the
     // inputs). Otherwise one dead server would make all others appear to lag by whatever was written during the wait
     // for it.
     [Fact]
@@ -248,7 +246,7 @@ public sealed class AutopilotDriverStateTests
         Assert.True(bench.Driver.State!.Find(new("s2"))!.Health.Healthy);
     }
 
-    // Goal: without a configuration the old state stays, no update is reported, and the reason is reported once
+    // Without a configuration the old state stays, no update is reported, and the reason is reported once
     // (raft-autopilot, updateState).
     [Fact]
     public void A_failed_computation_keeps_the_state_and_is_reported_once()
@@ -269,7 +267,6 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(2, bench.States.Count);
     }
 
-    // Goal: a change of health is reported with its reason, and nothing is reported without a change.
     [Fact]
     public void Health_is_reported_when_it_changes()
     {
@@ -292,7 +289,6 @@ public sealed class AutopilotDriverStateTests
         Assert.Equal(["s3 is healthy", "the cluster is healthy: failure tolerance 1"], bench.Events);
     }
 
-    // Goal: each health rule has its own human-readable reason.
     [Theory]
     [InlineData(0, 3, 600, "400 entries behind, more than MaxTrailingLogs 250")]
     [InlineData(0, 2, 1_000, "its last log term is 2, but the leader's is 3")]
@@ -309,7 +305,7 @@ public sealed class AutopilotDriverStateTests
         Assert.Contains($"s3 is unhealthy: {reason}", bench.Events);
     }
 
-    // Goal: a new leader raises no false alarm. A server that has not received the leader's first entry yet is asked
+    // A new leader raises no false alarm. A server that has not received the leader's first entry yet is asked
     // again, at intervals, before the first state, but not beyond the end of the round.
     [Fact]
     public void The_first_state_waits_for_servers_that_are_still_in_the_previous_term()
@@ -325,7 +321,7 @@ public sealed class AutopilotDriverStateTests
         Assert.True(bench.Driver.State!.Healthy);
     }
 
-    // Goal: a server that was asked while it restarted does not appear unhealthy for a whole interval. It is asked again
+    // A server that was asked while it restarted does not appear unhealthy for a whole interval. It is asked again
     // when it announces itself, but only for the first state.
     [Fact]
     public void Server_that_announces_itself_in_the_first_round_is_asked_again()
@@ -350,7 +346,7 @@ public sealed class AutopilotDriverStateTests
         Assert.False(bench.Driver.TryTakeReady(out _));
     }
 
-    // Goal: a server that restarted may report the new leader's term from its log, but no contact yet. It is asked again.
+    // A server that restarted may report the new leader's term from its log, but no contact yet. It is asked again.
     [Fact]
     public void The_first_state_waits_for_servers_without_contact()
     {
@@ -363,7 +359,6 @@ public sealed class AutopilotDriverStateTests
         Assert.True(bench.Driver.State!.Healthy);
     }
 
-    // Goal: a server that was asked several times for the first state is asked for the second one, too.
     [Fact]
     public void Lost_reply_to_a_repeated_request_costs_one_round()
     {
@@ -382,7 +377,6 @@ public sealed class AutopilotDriverStateTests
         Assert.True(bench.Driver.State!.Healthy);
     }
 
-    // Goal: the status that membership reports is also given as a reason.
     [Fact]
     public void Server_that_is_not_alive_is_reported_as_such()
     {
@@ -392,7 +386,6 @@ public sealed class AutopilotDriverStateTests
         Assert.Contains("s3 is unhealthy: it is marked as failed", bench.Events);
     }
 
-    // Goal: the constructor refuses intervals that cannot work.
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 0)]

@@ -7,7 +7,7 @@ public sealed class AutopilotEngineTests
 {
     private static readonly WallTime Now = new(1_700_000_000_000_000_000);
 
-    // Goal: additions saturate. A limit near 2^64 accepts every server instead of wrapping around and accepting none.
+    // Additions saturate. A limit near 2^64 accepts every server instead of wrapping around and accepting none.
     [Fact]
     public void Huge_trailing_limit_does_not_wrap()
     {
@@ -16,7 +16,7 @@ public sealed class AutopilotEngineTests
         Assert.True(AutopilotEngine.IsHealthy(NodeStatus.Alive, in stats, new(3), new(ulong.MaxValue), config));
     }
 
-    // Goal: no server is healthy while the leader's log is unknown (raft-autopilot, isHealthy).
+    // No server is healthy while the leader's log is unknown (raft-autopilot, isHealthy).
     [Theory]
     [InlineData(0, 0)]
     [InlineData(0, 5)]
@@ -29,7 +29,7 @@ public sealed class AutopilotEngineTests
             AutopilotEngine.Judge(NodeStatus.Alive, in stats, new(term), new(index), AutopilotConfig.Default));
     }
 
-    // Goal: a cluster without servers is healthy (raft-autopilot, state).
+    // A cluster without servers is healthy (raft-autopilot, state).
     [Fact]
     public void Empty_cluster_is_healthy()
     {
@@ -39,7 +39,7 @@ public sealed class AutopilotEngineTests
         Assert.True(state.Leader.IsNone);
     }
 
-    // Goal: without a configuration no state is computed (raft-autopilot, gatherNextStateInputs).
+    // Without a configuration no state is computed (raft-autopilot, gatherNextStateInputs).
     [Fact]
     public void Without_a_configuration_there_is_no_state()
     {
@@ -49,7 +49,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal("there is no autopilot configuration yet", outcome.Failure);
     }
 
-    // Goal: a leader outside the Raft configuration is not reported as the leader (raft-autopilot, state).
+    // A leader outside the Raft configuration is not reported as the leader (raft-autopilot, state).
     [Fact]
     public void Leader_outside_the_configuration_is_not_listed()
     {
@@ -58,7 +58,7 @@ public sealed class AutopilotEngineTests
         Assert.NotEmpty(AutopilotEngine.Reconcile(Inputs(["s1"], ["s1"]), state, new StablePromoter()).Error);
     }
 
-    // Goal: the leader counts as leader and voter whatever its suffrage (raft-autopilot, buildServerState).
+    // The leader counts as leader and voter whatever its suffrage (raft-autopilot, buildServerState).
     [Fact]
     public void A_leader_that_is_not_a_voter_is_still_the_leader()
     {
@@ -71,7 +71,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal([new ServerId("s1")], state.Voters);
     }
 
-    // Goal: a server that membership no longer knows keeps its metadata and counts as left (raft-autopilot,
+    // A server that membership no longer knows keeps its metadata and counts as left (raft-autopilot,
     // buildServerState).
     [Fact]
     public void Unknown_server_keeps_its_metadata()
@@ -90,7 +90,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal(before.Find(new("s2"))!.Stats, gone.Stats);
     }
 
-    // Goal: a server that membership has never known counts as left and has no name (raft-autopilot, buildServerState).
+    // A server that membership has never known counts as left and has no name (raft-autopilot, buildServerState).
     [Fact]
     public void Server_never_seen_counts_as_left()
     {
@@ -100,7 +100,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal(new ServerId("s2"), server.Server.Id);
     }
 
-    // Goal: on a server that does not lead, the leader's own report is the reference. Without that report no server is
+    // On a server that does not lead, the leader's own report is the reference. Without that report no server is
     // healthy (raft-autopilot, buildServerState).
     [Fact]
     public void On_a_follower_the_report_of_the_leader_is_the_reference()
@@ -120,7 +120,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal("the leader's last log index is unknown", AutopilotEngine.ExplainHealth(without, state.Servers[1]));
     }
 
-    // Goal: with an odd number of voters, an unhealthy one is demoted before any promotion (raft-autopilot v0.3.0).
+    // With an odd number of voters, an unhealthy one is demoted before any promotion (raft-autopilot v0.3.0).
     [Fact]
     public void With_an_odd_number_of_voters_an_unhealthy_one_is_demoted_first()
     {
@@ -140,7 +140,7 @@ public sealed class AutopilotEngineTests
             plan.Actions.Select(action => (action.Kind, action.Server.ToString())));
     }
 
-    // Goal: a demotion applies to a staging server, but not to a non-voter (raft-autopilot, applyDemotions).
+    // A demotion applies to a staging server, but not to a non-voter (raft-autopilot, applyDemotions).
     [Fact]
     public void Staging_server_can_be_demoted()
     {
@@ -155,7 +155,7 @@ public sealed class AutopilotEngineTests
             Assert.Single(AutopilotEngine.Reconcile(inputs, Compute(inputs), promoter).Actions).Kind);
     }
 
-    // Goal: a leadership transfer to a server outside the configuration is an error (raft-autopilot, reconcile).
+    // A leadership transfer to a server outside the configuration is an error (raft-autopilot, reconcile).
     [Fact]
     public void Transfer_to_an_unknown_server_is_an_error()
     {
@@ -166,7 +166,6 @@ public sealed class AutopilotEngineTests
         Assert.Equal("cannot transfer leadership to s9: it is not in the Raft configuration", plan.Error);
     }
 
-    // Goal: every refused change is reported with its reason and the server's human-readable name.
     [Fact]
     public void Refusals_say_why()
     {
@@ -197,7 +196,7 @@ public sealed class AutopilotEngineTests
             Assert.Single(AutopilotEngine.PruneDeadServers(inputs, null, promoter).Refusals).Reason);
     }
 
-    // Goal: the published examples of the limits hold (raft-autopilot v0.1.6). Of 3 voters with 1 dead, it is removed;
+    // The published examples of the limits hold (raft-autopilot v0.1.6). Of 3 voters with 1 dead, it is removed;
     // of 2 with 1 dead, it is kept; of 5 with 2 dead, both are removed; of 5 with 3 dead, two are removed.
     [Theory]
     [InlineData(3, 1, 0, 1)]
@@ -220,7 +219,7 @@ public sealed class AutopilotEngineTests
         Assert.Equal(dead - removed, plan.Refusals.Count);
     }
 
-    // Goal: a policy can keep dead servers (raft-autopilot, FilterFailedServerRemovals).
+    // A policy can keep dead servers (raft-autopilot, FilterFailedServerRemovals).
     [Fact]
     public void Policy_may_spare_a_dead_server()
     {
@@ -229,7 +228,7 @@ public sealed class AutopilotEngineTests
         Assert.Empty(AutopilotEngine.PruneDeadServers(inputs, null, promoter).Actions);
     }
 
-    // Goal: without a known leader address there is no leader, and an empty address matches no server (raft-autopilot,
+    // Without a known leader address there is no leader, and an empty address matches no server (raft-autopilot,
     // gatherNextStateInputs).
     [Fact]
     public void An_unknown_leader_address_matches_no_server() =>

@@ -6,8 +6,6 @@ namespace RaftSim.Tests.Autopilot;
 /// <summary>Autopilot explains its decisions.</summary>
 public sealed class AutopilotExplanationTests
 {
-    // Goal: a new server's outlook explains every step on the way to its vote, and the promotion that the last one
-    // announces happens.
     [Fact]
     public void The_explanation_shows_what_a_new_server_waits_for()
     {
@@ -42,8 +40,6 @@ public sealed class AutopilotExplanationTests
         Assert.Equal("nothing to do", OutlookOf(bench, "s3").Outlook);
     }
 
-    // Goal: the outlook of a dead server explains why it is kept: MinQuorum, the switch, the policy, the limit of a
-    // round, or the final check before an action.
     [Fact]
     public void The_explanation_shows_why_a_dead_server_stays()
     {
@@ -72,7 +68,7 @@ public sealed class AutopilotExplanationTests
         Assert.Equal("kept s5: one round removes at most 2 of 5 voters", OutlookOf(worse, "s5").Outlook);
     }
 
-    // Goal: the changes that any policy wants are reported once each, although the plan of a round lists the first
+    // The changes that any policy wants are reported once each, although the plan of a round lists the first
     // demotion twice.
     [Fact]
     public void The_explanation_shows_the_plans_of_a_custom_policy()
@@ -99,7 +95,6 @@ public sealed class AutopilotExplanationTests
         Assert.Equal("cannot transfer leadership to s9: it is not in the Raft configuration", Explain(bench).Problem);
     }
 
-    // Goal: if the last server of a zone is kept, its outlook says so, and one event reports it.
     [Fact]
     public void The_explanation_shows_why_the_last_server_of_a_zone_stays()
     {
@@ -124,7 +119,6 @@ public sealed class AutopilotExplanationTests
         Assert.Equal(Line, OutlookOf(bench, "s3").Outlook);
     }
 
-    // Goal: a version tag that is invalid or missing is reported once, not in every round.
     [Fact]
     public void An_invalid_version_is_reported_once()
     {
@@ -145,7 +139,7 @@ public sealed class AutopilotExplanationTests
             bench.Events.Where(text => text.Contains("version", StringComparison.Ordinal)));
     }
 
-    // Goal: an explanation does not ask the policy once per server. That would take so long that a leader missed its
+    // An explanation does not ask the policy once per server. That would take so long that a leader missed its
     // heartbeats.
     [Fact]
     public void The_number_of_policy_calls_does_not_depend_on_the_number_of_dead_servers()
@@ -165,7 +159,6 @@ public sealed class AutopilotExplanationTests
         Assert.Equal(59, outlooks.Count(text => text.EndsWith("fewer than MinQuorum 300", StringComparison.Ordinal)));
     }
 
-    // Goal: an action in progress is described as such, and not repeated as a future one.
     [Fact]
     public void An_action_in_progress_is_reported()
     {
@@ -175,7 +168,6 @@ public sealed class AutopilotExplanationTests
         Assert.Equal("promoting s2: healthy for 10s", OutlookOf(bench, "s2").Outlook);
     }
 
-    // Goal: a problem that blocks all actions is reported once, not for each server.
     [Fact]
     public void A_problem_that_blocks_all_actions_is_reported()
     {
@@ -196,7 +188,7 @@ public sealed class AutopilotExplanationTests
         Assert.Equal((WallTime.None, WallTime.None), (Explain(bench).StateTime, Explain(bench).NextRound));
     }
 
-    // Goal: the next round does exactly what the explanation predicted, and asking for an explanation changes nothing.
+    // The next round does exactly what the explanation predicted, and asking for an explanation changes nothing.
     // The clusters are random mixes of alive, dead, unknown and non-voting servers.
     [Fact]
     public void The_next_round_does_what_the_explanation_predicted()
@@ -220,7 +212,6 @@ public sealed class AutopilotExplanationTests
         Assert.True(foretold > 300, $"only {foretold} actions");
     }
 
-    // Goal: the history is bounded. It drops the oldest events and shortens long ones, but never within a character.
     [Fact]
     public void Only_the_latest_events_are_kept_and_long_ones_are_truncated()
     {

@@ -9,7 +9,6 @@ public sealed class AutopilotLifecycleTests
 {
     private static readonly Duration Second = Duration.Seconds(1);
 
-    // Goal: every published case has a test.
     [Fact]
     public void Lifecycle_cases_are_covered()
     {
@@ -25,7 +24,7 @@ public sealed class AutopilotLifecycleTests
         Assert.Equal(covered.Order(), VectorTable.NameList("lifecycle").Order());
     }
 
-    // Goal: the first state is ready with the start, not an interval later, and is reported once (raft-autopilot,
+    // The first state is ready with the start, not an interval later, and is reported once (raft-autopilot,
     // Start).
     [Fact]
     public void The_first_state_is_available_as_soon_as_all_servers_have_replied()
@@ -44,7 +43,6 @@ public sealed class AutopilotLifecycleTests
         Assert.Equal(bench.Wall, state.FirstStateTime);
     }
 
-    // Goal: stopping a stopped driver is harmless, and a stop takes effect immediately.
     [Fact]
     public void Stopping_twice_is_harmless()
     {
@@ -56,7 +54,7 @@ public sealed class AutopilotLifecycleTests
         Assert.Equal(MonoTime.Never, bench.Driver.NextDeadline);
     }
 
-    // Goal: a stop erases the state and all output that was not taken yet; nothing carries over to the next term of
+    // A stop erases the state and all output that was not taken yet; nothing carries over to the next term of
     // leadership (published case stop-erases-state).
     [Fact]
     public void Stop_erases_everything()
@@ -73,7 +71,6 @@ public sealed class AutopilotLifecycleTests
         Assert.False(bench.Driver.TryTakeReady(out _));
     }
 
-    // Goal: after a restart, health history begins at the time of that start.
     [Fact]
     public void A_restart_resets_the_health_history()
     {
@@ -93,7 +90,6 @@ public sealed class AutopilotLifecycleTests
         Assert.All(bench.Driver.State.Servers, server => Assert.Equal(stable, server.Health.StableSince - start));
     }
 
-    // Goal: a reply to a request of an earlier run does not count in the next one.
     [Fact]
     public void Reply_of_an_earlier_run_is_ignored()
     {
@@ -110,7 +106,7 @@ public sealed class AutopilotLifecycleTests
         Assert.Empty(bench.States);
     }
 
-    // Goal: starting a running driver changes nothing (raft-autopilot, Start while running).
+    // Starting a running driver changes nothing (raft-autopilot, Start while running).
     [Fact]
     public void Start_while_running_does_nothing()
     {

@@ -10,7 +10,6 @@ public sealed class AutopilotPromoterTests
     private const string SixInThreeZones =
         "s1 leader zone=a; s2 voter zone=b; s3 voter zone=c; s4 nonvoter zone=a; s5 nonvoter zone=b; s6 nonvoter zone=c";
 
-    // Goal: without tags, zones and other versions the policy behaves like that of the community editions.
     [Fact]
     public void Without_tags_every_stable_server_votes()
     {
@@ -21,7 +20,6 @@ public sealed class AutopilotPromoterTests
         Assert.All(model.State.Servers, server => Assert.Equal(NodeType.Voter, server.Server.NodeType));
     }
 
-    // Goal: a read replica never gets a vote, is listed as a read replica, and counts for the health of the cluster.
     [Fact]
     public void A_read_replica_never_votes()
     {
@@ -33,7 +31,6 @@ public sealed class AutopilotPromoterTests
         Assert.False(model.State.Healthy);
     }
 
-    // Goal: a voter that becomes a read replica loses its vote. If it leads, it hands over leadership first.
     [Fact]
     public void A_leader_that_is_a_read_replica_hands_over_and_loses_its_vote()
     {
@@ -41,7 +38,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["transfer to s2", "demote s1"], model.Done);
     }
 
-    // Goal: one server of each zone votes, preferably the leader, and the others are standbys.
     [Fact]
     public void One_server_of_each_zone_votes()
     {
@@ -59,8 +55,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal([new ServerId("s2")], zone.Voters);
     }
 
-    // Goal: when the voter of a zone fails, a standby replaces it. With an odd number of voters the dead one is demoted
-    // first.
     [Fact]
     public void A_standby_takes_the_place_of_a_voter_that_failed()
     {
@@ -71,7 +65,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(1, model.State.FailureTolerance);
     }
 
-    // Goal: if a zone loses its newer servers and only an older one is left, the server that substitutes for the zone
+    // If a zone loses its newer servers and only an older one is left, the server that substitutes for the zone
     // keeps its vote until the older one votes. Found by the simulator (seeds 7000256 and 7000825 of their day).
     [Fact]
     public void A_substitute_voter_stays_until_a_server_of_an_older_version_votes_for_the_zone()
@@ -82,7 +76,6 @@ public sealed class AutopilotPromoterTests
         Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
-    // Goal: a server of another zone substitutes for a lost zone until that zone has a voter again.
     [Fact]
     public void An_extra_voter_replaces_a_lost_zone()
     {
@@ -103,7 +96,6 @@ public sealed class AutopilotPromoterTests
             model.Done.IndexOf("promote s7") < model.Done.IndexOf("demote s4"), "who stands in goes when it is needed no more");
     }
 
-    // Goal: MinQuorum voters stay, even if one of them is a dead server of a lost zone.
     [Fact]
     public void Dead_voters_of_lost_zones_count_for_MinQuorum()
     {
@@ -115,7 +107,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["demote s3"], model.Settle(prunes: true).Done);
     }
 
-    // Goal: a zone whose first server is still joining is not lost, and needs no substitute.
     [Fact]
     public void A_zone_that_is_only_just_joining_is_not_lost()
     {
@@ -124,8 +115,6 @@ public sealed class AutopilotPromoterTests
         Assert.Empty(model.Settle().Done);
     }
 
-    // Goal: while zones are on, a server without a zone votes as if it were a zone of its own, but is not listed as
-    // one.
     [Fact]
     public void A_server_without_a_zone_votes_independently_of_zones()
     {
@@ -134,7 +123,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["a", "b"], model.State.RedundancyZones.Select(zone => zone.Name));
     }
 
-    // Goal: an upgrade waits for as many new servers as there are old voters, then runs its steps: promote, demote,
+    // An upgrade waits for as many new servers as there are old voters, then runs its steps: promote, demote,
     // transfer leadership, demote. See docs/AUTOPILOT.md.
     [Fact]
     public void An_upgrade_goes_through_its_steps()
@@ -157,7 +146,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(3, upgrade.Other.NonVoters.Count);
     }
 
-    // Goal: with upgrade migration off, new servers are promoted like any others.
     [Fact]
     public void With_upgrades_disabled_every_server_is_promoted()
     {
@@ -167,7 +155,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(UpgradeStatus.Disabled, model.State.Upgrade!.Status);
     }
 
-    // Goal: an old server that joins while an upgrade waits is promoted as usual, because the old servers still form
+    // An old server that joins while an upgrade waits is promoted as usual, because the old servers still form
     // the cluster.
     [Fact]
     public void An_old_server_that_joins_while_an_upgrade_waits_is_promoted()
@@ -176,7 +164,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["promote s3"], model.Settle().Done);
     }
 
-    // Goal: old voters wait for a new server that will soon be stable. If they went first, the cluster would tolerate
+    // Old voters wait for a new server that will soon be stable. If they went first, the cluster would tolerate
     // fewer failures in between than before and after. Found by the simulator (seed 2365 with three zones, of its day).
     [Fact]
     public void Old_voters_stay_until_a_healthy_new_server_is_stable()
@@ -189,7 +177,7 @@ public sealed class AutopilotPromoterTests
         Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
-    // Goal: within zones, too, no server loses its vote while another is about to get one. Found by the simulator (seed
+    // Within zones, too, no server loses its vote while another is about to get one. Found by the simulator (seed
     // 1625 with three zones, of its day).
     [Fact]
     public void A_surplus_voter_of_a_zone_stays_until_a_healthy_server_is_stable()
@@ -204,7 +192,7 @@ public sealed class AutopilotPromoterTests
         Assert.All(model.Tolerances, tolerance => Assert.Equal(2, tolerance));
     }
 
-    // Goal: the same holds if the new server is to substitute for a lost zone, because its own zone already has a
+    // The same holds if the new server is to substitute for a lost zone, because its own zone already has a
     // voter. Found by the simulator (seed 80041168, of its day).
     [Fact]
     public void A_voting_replica_stays_until_the_substitute_for_a_lost_zone_is_stable()
@@ -217,7 +205,6 @@ public sealed class AutopilotPromoterTests
         Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
-    // Goal: if new voters die before the old ones are demoted, the old ones keep their votes.
     [Fact]
     public void An_upgrade_pauses_when_its_new_servers_die()
     {
@@ -228,7 +215,6 @@ public sealed class AutopilotPromoterTests
         Assert.Contains("demote s1", model.Settle().Done);
     }
 
-    // Goal: custom versions count only while custom upgrades are on, and invalid ones are ignored.
     [Fact]
     public void Custom_versions_are_used_when_they_are_enabled()
     {
@@ -243,7 +229,7 @@ public sealed class AutopilotPromoterTests
         Assert.Contains("transfer to n1", model.Settle().Done);
     }
 
-    // Goal: a new leader does not treat a server whose metadata it has not received yet as an old one, nor as one
+    // A new leader does not treat a server whose metadata it has not received yet as an old one, nor as one
     // without tags.
     [Fact]
     public void A_server_with_unknown_tags_is_left_unchanged()
@@ -256,7 +242,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["promote s4"], model.Settle().Done);
     }
 
-    // Goal: leadership does not move to a server of unknown version either, because it may be as old as the leader's.
+    // Leadership does not move to a server of unknown version either, because it may be as old as the leader's.
     [Fact]
     public void Leadership_does_not_move_to_a_server_of_unknown_version()
     {
@@ -265,7 +251,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["transfer to n1", "demote s1"], model.Settle().Done);
     }
 
-    // Goal: the policy follows the scenario drawn in docs/AUTOPILOT.md: the voter of a zone dies, then the whole zone,
+    // The policy follows the scenario drawn in docs/AUTOPILOT.md: the voter of a zone dies, then the whole zone,
     // then the zone gets a new server.
     [Fact]
     public void A_zone_is_lost_and_comes_back()
@@ -284,7 +270,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["remove c2", "promote c3", "demote a2"], model.Settle(prunes: true).Done);
     }
 
-    // Goal: a zone that loses its newer servers during or after an upgrade is represented by an older one, and the
+    // A zone that loses its newer servers during or after an upgrade is represented by an older one, and the
     // upgrade continues once the zone has a newer one again. Before, the cluster ran with one vote fewer and reported
     // the older server as safe to remove.
     [Theory]
@@ -303,7 +289,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(1, model.State.FailureTolerance);
     }
 
-    // Goal: old servers are not reported as safe to remove while too few of the servers that replaced them are alive.
     [Fact]
     public void An_upgrade_awaits_servers_while_new_ones_are_dead()
     {
@@ -314,7 +299,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(UpgradeStatus.AwaitNewServers, model.State.Upgrade!.Status);
     }
 
-    // Goal: if only a newer server is left in a zone, it votes before the upgrade begins, and the zone needs no substitute.
     [Theory]
     [InlineData("c2 nonvoter zone=c 2.0.0")]
     [InlineData("c1 nonvoter zone=c dead; c2 nonvoter zone=c 2.0.0")]
@@ -326,7 +310,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal((1, UpgradeStatus.AwaitNewVoters), (model.State.FailureTolerance, model.State.Upgrade!.Status));
     }
 
-    // Goal: while an upgrade is on hold, each server that keeps its vote has a reason.
     [Fact]
     public void A_blocked_upgrade_reports_why()
     {
@@ -338,8 +321,6 @@ public sealed class AutopilotPromoterTests
             model.Refused);
     }
 
-    // Goal: a new server that is healthy, but never for long enough, holds up an upgrade only where its vote is needed
-    // in between.
     [Fact]
     public void A_new_server_that_is_never_stable_does_not_block_an_upgrade_forever()
     {
@@ -349,7 +330,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["transfer to n1", "demote s1"], model.Settle().Done.Take(2));
     }
 
-    // Goal: a dead old voter that MinQuorum protects does not block the leadership transfer.
     [Fact]
     public void A_dead_voter_that_MinQuorum_keeps_does_not_block_an_upgrade()
     {
@@ -358,8 +338,6 @@ public sealed class AutopilotPromoterTests
         Assert.Equal("transfer to n1", model.Settle().Done[0]);
     }
 
-    // Goal: with zones on, an upgrade waits until each zone with an old voter has a new server, and each zone has one
-    // new voter in the end.
     [Fact]
     public void An_upgrade_with_zones_waits_for_every_zone()
     {
@@ -376,7 +354,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["a", "b", "c"], model.State.Upgrade.Zones.Select(zone => zone.Name));
     }
 
-    // Goal: the published examples hold (Vault: 0 + 2 + 1 = 3; Consul: 1 + 1 + 1 + 1 = 4).
+    // The published examples hold (Vault: 0 + 2 + 1 = 3; Consul: 1 + 1 + 1 + 1 = 4).
     [Theory]
     [InlineData("s1 leader zone=a; s2 nonvoter zone=a; s3 nonvoter zone=a; s4 voter zone=b; s5 nonvoter zone=b", 0, 3)]
     [InlineData(SixInThreeZones, 1, 4)]

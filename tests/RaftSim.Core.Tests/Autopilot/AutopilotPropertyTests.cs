@@ -56,7 +56,7 @@ public sealed class AutopilotPropertyTests
             Health = new(healthy, new(since)),
         };
 
-    // Goal: FailureTolerance is the largest number such that any that many voters can die and a quorum of healthy
+    // FailureTolerance is the largest number such that any that many voters can die and a quorum of healthy
     // voters remains (Nomad documentation of FailureTolerance).
     [Fact]
     public void Failure_tolerance_matches_the_result_of_killing_servers() =>
@@ -68,8 +68,6 @@ public sealed class AutopilotPropertyTests
             return state.FailureTolerance == TolerableDeaths(healthy);
         }).Check(Runs);
 
-    // Goal: a prune leaves at least MinQuorum voters, removes fewer than half of the voters, and removes only dead
-    // servers, each once.
     [Fact]
     public void Pruning_stays_within_its_limits() =>
         Prop.ForAll(Clusters.ToArbitrary(), inputs =>
@@ -83,7 +81,6 @@ public sealed class AutopilotPropertyTests
                 && plan.Actions.All(action => IsDead(inputs, action.Server));
         }).Check(Runs);
 
-    // Goal: every dead server is either removed or refused with a reason, and a dead non-voter is always removed.
     [Fact]
     public void Every_dead_server_is_accounted_for() =>
         Prop.ForAll(Clusters.ToArbitrary(), inputs =>
@@ -95,7 +92,6 @@ public sealed class AutopilotPropertyTests
                     && plan.Refusals.Any(refusal => refusal.Server == server.Id)));
         }).Check(Runs);
 
-    // Goal: repeated pruning comes to an end, and dead voters remain only where a limit protects them.
     [Fact]
     public void Repeated_pruning_ends_at_a_limit() =>
         Prop.ForAll(Clusters.ToArbitrary(), inputs =>
@@ -123,7 +119,7 @@ public sealed class AutopilotPropertyTests
             return false;
         }).Check(Runs);
 
-    // Goal: the order of voters is total, so every sort gives the same result.
+    // The order of voters is total, so every sort gives the same result.
     [Fact]
     public void Voter_order_is_total() =>
         Prop.ForAll(States.Three().ToArbitrary(), three =>
@@ -140,7 +136,6 @@ public sealed class AutopilotPropertyTests
             return antisymmetric && transitive && definite;
         }).Check(Runs.WithMaxTest(20_000));
 
-    // Goal: the state does not depend on the order in which membership and Raft list the servers.
     [Fact]
     public void State_does_not_depend_on_the_order_of_the_lists() =>
         Prop.ForAll(Clusters.ToArbitrary(), inputs =>
@@ -158,7 +153,7 @@ public sealed class AutopilotPropertyTests
                 && (one.Healthy, one.FailureTolerance, one.Leader) == (other.Healthy, other.FailureTolerance, other.Leader);
         }).Check(Runs);
 
-    // Goal: StableSince is the time when the server was first seen or its health last changed (Nomad documentation).
+    // StableSince is the time when the server was first seen or its health last changed (Nomad documentation).
     [Fact]
     public void Stable_since_is_the_last_change_of_health() =>
         Prop.ForAll(Gen.Elements(true, false).NonEmptyListOf().ToArbitrary(), history =>

@@ -39,7 +39,7 @@ public sealed class AutopilotVectorTests
 
     public static TheoryData<string> Prune => VectorTable.Names("prune-dead-servers", "v0.1.6");
 
-    // Goal: only leaders and voters count as voters (raft-autopilot, HasVotingRights).
+    // Only leaders and voters count as voters (raft-autopilot, HasVotingRights).
     [Theory]
     [MemberData(nameof(HasVotingRights))]
     public void Voting_rights_follow_the_state(string name)
@@ -53,7 +53,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Flag("has_voting_rights"), server.HasVotingRights);
     }
 
-    // Goal: health follows the published rule, including the cases of equality (raft-autopilot, isHealthy).
+    // Health follows the published rule, including the cases of equality (raft-autopilot, isHealthy).
     [Theory]
     [MemberData(nameof(IsHealthy))]
     public void Health_follows_contact_term_and_index(string name)
@@ -80,7 +80,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Flag("healthy"), healthy);
     }
 
-    // Goal: a server is stable once it has been healthy for at least the required time (raft-autopilot, IsStable).
+    // A server is stable once it has been healthy for at least the required time (raft-autopilot, IsStable).
     [Theory]
     [MemberData(nameof(IsStable))]
     public void Stability_takes_time(string name)
@@ -92,7 +92,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Flag("stable"), stable);
     }
 
-    // Goal: there is no stabilization time while autopilot has only just started (raft-autopilot,
+    // There is no stabilization time while autopilot has only just started (raft-autopilot,
     // ServerStabilizationTime).
     [Theory]
     [MemberData(nameof(StabilizationTime))]
@@ -106,7 +106,7 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.EffectiveStabilizationTime(config, Now, first));
     }
 
-    // Goal: the failure tolerance is the number of healthy voters beyond the quorum of all voters (raft-autopilot,
+    // The failure tolerance is the number of healthy voters beyond the quorum of all voters (raft-autopilot,
     // state).
     [Theory]
     [MemberData(nameof(FailureTolerance))]
@@ -120,7 +120,7 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.FailureTolerance(voters, (int)one.Input.Long("healthy_voters")));
     }
 
-    // Goal: voters are listed in the published order (raft-autopilot, ServerLessThan).
+    // Voters are listed in the published order (raft-autopilot, ServerLessThan).
     [Theory]
     [MemberData(nameof(VoterOrder))]
     public void Voters_are_listed_best_first(string name)
@@ -139,7 +139,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Ids("order"), servers.Select(server => server.Server.Id));
     }
 
-    // Goal: only servers with the suffrage voter count as voters (raft-autopilot, numVoters).
+    // Only servers with the suffrage voter count as voters (raft-autopilot, numVoters).
     [Theory]
     [MemberData(nameof(NumVoters))]
     public void Voters_are_counted(string name)
@@ -151,7 +151,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Long("voters"), AutopilotEngine.VoterCount(one.Input.RaftServers("servers")));
     }
 
-    // Goal: all servers except those that left are asked for stats (raft-autopilot, aliveServers).
+    // All servers except those that left are asked for stats (raft-autopilot, aliveServers).
     [Theory]
     [MemberData(nameof(AliveServers))]
     public void Stats_are_asked_of_all_that_have_not_left(string name)
@@ -162,7 +162,7 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.IsAskedForStats(VectorReader.Status(one.Input.Text("node_status"))));
     }
 
-    // Goal: the inputs name the leader and the time of the first state (raft-autopilot, gatherNextStateInputs).
+    // The inputs name the leader and the time of the first state (raft-autopilot, gatherNextStateInputs).
     [Theory]
     [MemberData(nameof(GatherInputs))]
     public void Inputs_name_the_leader_and_the_first_state(string name)
@@ -188,7 +188,7 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.FirstStateTime(previous, VectorReader.Time("2020-11-02T12:00:00.000005Z")));
     }
 
-    // Goal: the stable policy promotes and classifies servers as published (raft-autopilot, StablePromoter).
+    // The stable policy promotes and classifies servers as published (raft-autopilot, StablePromoter).
     [Theory]
     [MemberData(nameof(StablePromoter))]
     public void Stable_non_voters_are_promoted(string name)
@@ -229,7 +229,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(new ServerId(one.Expected.Text("leader")), changes.Leader);
     }
 
-    // Goal: every field of the state is as published (raft-autopilot, nextStateWithInputs).
+    // Every field of the state is as published (raft-autopilot, nextStateWithInputs).
     [Theory]
     [MemberData(nameof(NextState))]
     public void State_is_built_from_all_layers(string name)
@@ -268,7 +268,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(expected.Servers, state.Servers);
     }
 
-    // Goal: a round makes its changes in the published order and ends where the published one does (raft-autopilot
+    // A round makes its changes in the published order and ends where the published one does (raft-autopilot
     // v0.3.0, reconcile).
     [Theory]
     [MemberData(nameof(Reconcile))]
@@ -291,7 +291,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Text("error").Length > 0, plan.Error.Length > 0);
     }
 
-    // Goal: the published dead servers are removed, in the published order (raft-autopilot v0.1.6, pruneDeadServers).
+    // The published dead servers are removed, in the published order (raft-autopilot v0.1.6, pruneDeadServers).
     [Theory]
     [MemberData(nameof(Prune))]
     public void Dead_servers_are_removed_within_the_limits(string name)

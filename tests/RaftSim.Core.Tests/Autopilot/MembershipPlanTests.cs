@@ -11,8 +11,6 @@ public sealed class MembershipPlanTests
 
     public static TheoryData<string> RemoveServer => VectorTable.Names("remove-server");
 
-    // Goal: additions follow every published case: which server is added, which ones are removed first, and when a
-    // prune follows.
     [Theory]
     [MemberData(nameof(AddServer))]
     public void Servers_are_added_as_published(string name)
@@ -26,7 +24,6 @@ public sealed class MembershipPlanTests
             one.Input.Text("raft_configuration_error")));
     }
 
-    // Goal: removals follow every published case, including a configuration that cannot be read.
     [Theory]
     [MemberData(nameof(RemoveServer))]
     public void Servers_are_removed_as_published(string name)
@@ -36,7 +33,7 @@ public sealed class MembershipPlanTests
             one.Input.RaftServers("raft_servers"), new(one.Input.Text("id")), one.Input.Text("raft_configuration_error")));
     }
 
-    // Goal: adding a server to a cluster, written as "id suffrage address, …", takes the listed changes. A known id
+    // Adding a server to a cluster, written as "id suffrage address, …", takes the listed changes. A known id
     // keeps its vote at its new address; staging counts as a vote there, but not among the servers to remove.
     [Theory]
     [InlineData("a voter 1, b nonvoter 2", "b 2", "")]
@@ -58,7 +55,6 @@ public sealed class MembershipPlanTests
     public void Admitting_a_server_takes_the_expected_changes(string cluster, string server, string changes) =>
         Assert.Equal(changes, Done(Plan(cluster, server)));
 
-    // Goal: an addition never removes more voters than the quorum of all voters can spare; non-voters do not count.
     [Theory]
     [InlineData("a voter 1", "b 1", 1, 1, 0)]
     [InlineData("a voter 1, b voter 2", "a 2", 2, 2, 0)]
@@ -75,7 +71,6 @@ public sealed class MembershipPlanTests
         Assert.Equal("failed", Done(plan));
     }
 
-    // Goal: the first change that fails ends the plan, even if it is the addition itself, and no prune follows.
     [Theory]
     [InlineData("Remove b", "Remove b, failed")]
     [InlineData("Remove n", "Remove b, Remove n, failed")]
@@ -83,7 +78,6 @@ public sealed class MembershipPlanTests
     public void A_failed_change_ends_the_plan_without_a_prune(string failing, string changes) =>
         Assert.Equal(changes, Done(Plan("n nonvoter 9, b voter 9, c voter 1, d voter 2", "x 9"), failing));
 
-    // Goal: adding a server to a configuration that cannot be read fails with the error of reading it.
     [Fact]
     public void No_server_is_added_to_a_configuration_that_cannot_be_read()
     {
@@ -92,8 +86,6 @@ public sealed class MembershipPlanTests
         Assert.Equal(("gone", "failed"), (plan.Error, Done(plan)));
     }
 
-    // Goal: any server in the configuration can be removed, with or without a vote, even the last voter, and no other
-    // server is affected.
     [Theory]
     [InlineData("a", "Remove a")]
     [InlineData("b", "Remove b")]
@@ -102,7 +94,6 @@ public sealed class MembershipPlanTests
     public void A_server_in_the_configuration_can_be_removed(string id, string changes) => Assert.Equal(
         changes, Done(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3"), new(id))));
 
-    // Goal: a server without an id cannot be added.
     [Fact]
     public void A_server_to_add_needs_an_id() =>
         Assert.Throws<ArgumentException>(() => AutopilotEngine.PlanAddServer([], default, new("1")));

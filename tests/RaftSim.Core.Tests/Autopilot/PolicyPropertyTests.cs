@@ -8,6 +8,7 @@ namespace RaftSim.Tests.Autopilot;
 /// Properties of every cluster that the whole policy brings to rest. <see cref="PolicyModel"/> already asserts that a
 /// majority lives after every action, that the leader is never demoted, and that only dead servers are removed.
 /// </summary>
+[Extended]
 public sealed class PolicyPropertyTests
 {
     private static readonly Config Runs = Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithReplay(2_026, 11);
@@ -34,7 +35,7 @@ public sealed class PolicyPropertyTests
         from migrates in Gen.Elements(true, false)
         select (cluster, hasZones, migrates);
 
-    // Goal: the policy comes to rest, and no action on the way lowers the failure tolerance below both the previous and
+    // The policy comes to rest, and no action on the way lowers the failure tolerance below both the previous and
     // the final value.
     [Fact]
     public void No_step_lowers_the_failure_tolerance_below_its_final_value() => Check((model, _) =>
@@ -56,7 +57,7 @@ public sealed class PolicyPropertyTests
         }
     });
 
-    // Goal: at rest every zone with a healthy server has exactly one healthy voter, apart from substitutes for other
+    // At rest every zone with a healthy server has exactly one healthy voter, apart from substitutes for other
     // zones. While an upgrade waits, only older servers and those that already vote count; after it, older ones are
     // standbys for their zones.
     [Fact]
@@ -89,7 +90,6 @@ public sealed class PolicyPropertyTests
         Assert.True(extra <= unserved || isNeeded, $"{extra} extra voters for {unserved} zones without one: {Text(model)}");
     });
 
-    // Goal: an upgrade with enough healthy new servers ends, and then no old server votes or leads.
     [Fact]
     public void An_upgrade_with_enough_new_servers_ends() => Check((model, migrates) =>
     {
@@ -108,7 +108,6 @@ public sealed class PolicyPropertyTests
         }
     });
 
-    // Goal: at rest no read replica votes, unless the other voters have no majority without it.
     [Fact]
     public void In_the_steady_state_no_read_replica_votes() => Check((model, _) =>
     {
@@ -120,8 +119,6 @@ public sealed class PolicyPropertyTests
         }
     });
 
-    // Goal: in a healthy cluster at rest, any FailureTolerance voters can die at once and leave a majority, but not one
-    // more.
     [Fact]
     public void Failure_tolerance_matches_the_result_of_killing_servers() => Check((model, _) =>
     {
@@ -132,7 +129,7 @@ public sealed class PolicyPropertyTests
         Assert.True(voters - tolerance - 1 < AutopilotEngine.Quorum(voters));
     });
 
-    // Goal: OptimisticFailureTolerance is the largest number of deaths that the cluster survives in the best order.
+    // OptimisticFailureTolerance is the largest number of deaths that the cluster survives in the best order.
     // Other servers have time to take over in between, and dead servers are not removed.
     [Fact]
     public void Optimistic_failure_tolerance_matches_the_best_order_of_failures() => Check(
@@ -182,7 +179,6 @@ public sealed class PolicyPropertyTests
         return deaths;
     }
 
-    // Goal: without zones, replicas and other versions, the policy decides like that of the community editions.
     [Fact]
     public void Without_tags_the_policy_decides_like_the_community_edition() => Check((model, _) =>
     {

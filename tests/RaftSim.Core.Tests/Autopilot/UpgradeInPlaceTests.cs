@@ -7,7 +7,7 @@ namespace RaftSim.Tests.Autopilot;
 /// </summary>
 public sealed class UpgradeInPlaceTests
 {
-    // Goal: a healthy old server keeps its vote while another one reboots for its upgrade and is removed because of
+    // A healthy old server keeps its vote while another one reboots for its upgrade and is removed because of
     // that. It keeps the vote until as many newer servers vote as there were voters, and the returning server becomes a
     // voter again.
     [Fact]
@@ -27,7 +27,7 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(["promote s2", "promote s4", "demote s3"], model.Settle().Done);
     }
 
-    // Goal: the same holds while zones are switched on but no server has one.
+    // The same holds while zones are switched on but no server has one.
     [Fact]
     public void Servers_without_a_zone_are_replaced_as_without_zones()
     {
@@ -37,8 +37,6 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(["s1", "s2", "s3"], model.Settle().Voters);
     }
 
-    // Goal: a newer standby can substitute for a lost zone before the upgrade begins, and two newer servers do not replace the
-    // votes of three zones.
     [Theory]
     [InlineData("a2 nonvoter zone=a 1.1.0", "a1 a2 b1")]
     [InlineData("a2 nonvoter zone=a 1.1.0; b2 nonvoter zone=b 1.1.0", "a1 a2 b1")]
@@ -49,7 +47,6 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(expected.Split(' '), model.Settle(prunes: true).Voters.Order());
     }
 
-    // Goal: a dead voter that MinQuorum protects keeps no healthy server from voting, and can be removed then.
     [Fact]
     public void A_dead_voter_that_is_kept_is_replaced()
     {
@@ -61,7 +58,6 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(["n1", "n2", "s1", "s2", "s3"], model.Settle(prunes: true).Voters);
     }
 
-    // Goal: leadership also stays with an old server until there are enough newer ones.
     [Fact]
     public void Leadership_stays_until_all_former_voters_are_replaced()
     {
@@ -70,7 +66,6 @@ public sealed class UpgradeInPlaceTests
         Assert.Empty(model.Settle().Done);
     }
 
-    // Goal: the next upgrade replaces the present voters, which may be more than there were before the last one.
     [Fact]
     public void The_next_upgrade_replaces_the_current_voters()
     {
@@ -80,7 +75,7 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(["s4", "s5", "s6"], model.Settle().Voters);
     }
 
-    // Goal: an upgrade that begins after the whole cluster has returned to older versions also replaces the voters that there
+    // An upgrade that begins after the whole cluster has returned to older versions also replaces the voters that there
     // are. While the version of a voter is not known, the target of the recorded upgrade may still be there.
     [Theory]
     [InlineData("s6", "s1 s2 s3 s4 s5")]
@@ -94,7 +89,7 @@ public sealed class UpgradeInPlaceTests
         Assert.Equal(expected.Split(' '), model.Settle().Voters);
     }
 
-    // Goal: voters that were removed during one upgrade, because they rebooted for too long, still count as missing in
+    // Voters that were removed during one upgrade, because they rebooted for too long, still count as missing in
     // the next one. Found by seed 310001732: two of five servers were away, and the next upgrade demoted one of the
     // other three.
     [Fact]
@@ -106,7 +101,6 @@ public sealed class UpgradeInPlaceTests
         Assert.Contains("did not demote s3: servers that run 1.2.0 have replaced 3 of 5 voters", model.Refused);
     }
 
-    // Goal: an upgrade never leaves fewer voters than MinQuorum, even if that keeps a healthy old server as a voter.
     [Fact]
     public void An_upgrade_leaves_as_many_voters_as_min_quorum_asks_for()
     {

@@ -50,7 +50,7 @@ public sealed class ConfigurationChangePropertyTests
         Restart,
     }
 
-    // Goal: after any changes, the servers and the answer to each change match the naive rules, even in a full
+    // After any changes, the servers and the answer to each change match the naive rules, even in a full
     // configuration. §4.1, docs/RAFT.md.
     [Fact]
     public void Changes_match_a_naive_model()
@@ -67,7 +67,7 @@ public sealed class ConfigurationChangePropertyTests
         Assert.All(results.GroupBy(r => r), g => Assert.True(g.Count() >= 5, $"{g.Key}: {g.Count()}"));
     }
 
-    // Goal: every majority before a change overlaps every majority after it. There is always a voter, no server is
+    // Every majority before a change overlaps every majority after it. There is always a voter, no server is
     // listed twice, and a refused change leaves the same configuration object. §4.1, figure 4.3.
     [Fact]
     public void Majorities_before_and_after_a_change_overlap() => Prop.ForAll(
@@ -88,7 +88,7 @@ public sealed class ConfigurationChangePropertyTests
             }
         }).Check(Runs.WithReplay(2, 7));
 
-    // Goal: the history returns the same as a list of all configurations: the one in force at every index that is still
+    // The history returns the same as a list of all configurations: the one in force at every index that is still
     // covered, even after truncations, compaction, and a snapshot that replaces the log. §4.1.
     [Fact]
     public void The_history_matches_a_plain_list() => Prop.ForAll(

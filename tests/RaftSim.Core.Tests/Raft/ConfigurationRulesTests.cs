@@ -12,7 +12,6 @@ public sealed class ConfigurationRulesTests
     private static readonly Configuration Start = new(
         [TestCluster.Configured(1), TestCluster.Configured(2), TestCluster.Configured(3, Suffrage.NonVoter)]);
 
-    // Goal: a new server is added as a non-voter, together with the index at which it was added.
     [Fact]
     public void A_new_server_is_added_as_a_non_voter()
     {
@@ -20,7 +19,6 @@ public sealed class ConfigurationRulesTests
         Assert.Equal([.. Start.Servers, TestCluster.Configured(4, Suffrage.NonVoter, addedAt: 7)], changed.Servers.ToArray());
     }
 
-    // Goal: a server with a new address keeps its position, its suffrage and the index at which it was added.
     [Fact]
     public void A_new_address_for_an_existing_server_changes_nothing_else()
     {
@@ -30,7 +28,6 @@ public sealed class ConfigurationRulesTests
             changed.Servers.ToArray());
     }
 
-    // Goal: servers that have moved keep their votes, even if they have swapped addresses, and count as added again.
     [Fact]
     public void Moved_servers_get_their_new_addresses_in_one_change()
     {
@@ -52,8 +49,6 @@ public sealed class ConfigurationRulesTests
             changed.Servers.ToArray());
     }
 
-    // Goal: a move to another server's address and a move of an unknown server are refused, and a move to the present
-    // address is no change.
     [Theory]
     [InlineData(1, 2, ProposeResult.AlreadyPresent)]
     [InlineData(9, 8, ProposeResult.UnknownServer)]
@@ -68,8 +63,6 @@ public sealed class ConfigurationRulesTests
         Assert.Same(Start, changed);
     }
 
-    // Goal: a server removed for its silence stays known until it is added again. Beyond the limit, the one that has
-    // been absent longest is forgotten.
     [Fact]
     public void Silent_servers_that_are_removed_stay_known()
     {
@@ -95,7 +88,6 @@ public sealed class ConfigurationRulesTests
         }
     }
 
-    // Goal: a removal without a return forgets a server that had been removed for its silence. It changes no other server.
     [Fact]
     public void A_silent_server_can_be_abandoned()
     {
@@ -112,8 +104,6 @@ public sealed class ConfigurationRulesTests
         Assert.Equal(ProposeResult.UnknownServer, ConfigurationRules.Apply(forgotten, removal, new(11), out _));
     }
 
-    // Goal: an id with another disk and an address in use by another server are refused, and adding the same server
-    // again is no change.
     [Theory]
     [InlineData(2, 2, 9, ProposeResult.AlreadyPresent)]
     [InlineData(2, 9, 9, ProposeResult.AlreadyPresent)]
@@ -126,7 +116,6 @@ public sealed class ConfigurationRulesTests
         Assert.Same(Start, changed);
     }
 
-    // Goal: each change promotes, demotes or removes one server.
     [Theory]
     [InlineData(ConfigurationChangeKind.Promote, 3, "s1+ s2+ s3+")]
     [InlineData(ConfigurationChangeKind.Demote, 1, "s1- s2+ s3-")]
@@ -142,7 +131,6 @@ public sealed class ConfigurationRulesTests
             string.Join(' ', changed.Servers.ToArray().Select(s => s.Id + (s.Suffrage == Suffrage.Voter ? "+" : "-"))));
     }
 
-    // Goal: a change that is already in effect and a change to an unknown server get different answers.
     [Theory]
     [InlineData(ConfigurationChangeKind.Promote, 1, ProposeResult.NoChange)]
     [InlineData(ConfigurationChangeKind.Demote, 3, ProposeResult.NoChange)]
@@ -156,7 +144,7 @@ public sealed class ConfigurationRulesTests
         Assert.Same(Start, changed);
     }
 
-    // Goal: the last voter cannot be demoted or removed, because nothing could ever be committed without it.
+    // The last voter cannot be demoted or removed, because nothing could ever be committed without it.
     [Theory]
     [InlineData(ConfigurationChangeKind.Demote)]
     [InlineData(ConfigurationChangeKind.Remove)]
@@ -169,7 +157,6 @@ public sealed class ConfigurationRulesTests
             ConfigurationRules.Apply(one, new(kind, TestCluster.Id(2)), At, out _));
     }
 
-    // Goal: the size of a configuration is limited.
     [Fact]
     public void A_full_configuration_accepts_no_further_servers()
     {
@@ -180,7 +167,6 @@ public sealed class ConfigurationRulesTests
         Assert.Equal(ProposeResult.TooManyServers, ConfigurationRules.Apply(full, change, At, out _));
     }
 
-    // Goal: an invalid change is the caller's mistake and throws.
     [Fact]
     public void Invalid_changes_throw()
     {

@@ -8,8 +8,6 @@ namespace RaftSim.Core.Tests.Raft;
 /// </summary>
 public sealed class DurabilityTests
 {
-    // Goal: a completion covers all batches up to it. Repeated and late completions change nothing, and one of a future
-    // batch is an error.
     [Fact]
     public void A_completion_covers_all_earlier_batches_and_never_goes_back()
     {
@@ -27,7 +25,7 @@ public sealed class DurabilityTests
         Assert.Throws<InvariantException>(() => durability.Complete(4));
     }
 
-    // Goal: the completion of a batch whose entries were replaced does not count for the new entries. etcd issue 1690.
+    // The completion of a batch whose entries were replaced does not count for the new entries. etcd issue 1690.
     [Fact]
     public void A_completion_of_overwritten_entries_is_ignored()
     {
@@ -44,7 +42,6 @@ public sealed class DurabilityTests
         Assert.Equal(5UL, durability.DurableIndex.Value);
     }
 
-    // Goal: entries that were never handed to the disk can be dropped without a truncation there.
     [Fact]
     public void Unwritten_entries_are_dropped_without_a_truncation()
     {
@@ -59,7 +56,6 @@ public sealed class DurabilityTests
             (durability.TruncateFrom?.Value, durability.FirstUnwritten.Value, durability.DurableIndex.Value));
     }
 
-    // Goal: a message waits for exactly the batch that contains what it reports.
     [Fact]
     public void Messages_wait_for_the_batch_that_they_depend_on()
     {
@@ -87,7 +83,6 @@ public sealed class DurabilityTests
         Assert.True(durability.HasWork(new LogIndex(6)));
     }
 
-    // Goal: any number of batches can be pending.
     [Fact]
     public void Any_number_of_batches_may_be_in_progress()
     {

@@ -10,7 +10,7 @@ public sealed class FormerSelfTests
 {
     private static readonly DiskId Former = new(0, 1);
 
-    // Goal: only the data folder that a configuration names may campaign, by the latest configuration or by the one before.
+    // Only the data folder that a configuration names may campaign, by the latest configuration or by the one before.
     [Theory]
     [InlineData(1UL, false, true)]
     [InlineData(1UL, true, true)]

@@ -48,7 +48,7 @@ public sealed class LogMergePropertyTests
         Crash,
     }
 
-    // Goal: whatever parts of its leaders' logs a follower receives, in any order and any number of times, its log,
+    // Whatever parts of its leaders' logs a follower receives, in any order and any number of times, its log,
     // commit index and answers match figure 3.1. Committed entries stay, and everything reaches the disk. §3.5.
     [Theory]
     [InlineData(true)]

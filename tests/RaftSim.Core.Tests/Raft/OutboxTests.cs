@@ -5,7 +5,6 @@ namespace RaftSim.Core.Tests.Raft;
 /// <summary>Messages that wait for the disk. Dissertation figure 3.1.</summary>
 public sealed class OutboxTests
 {
-    // Goal: a message leaves once the batch that it depends on is durable, and messages leave in order.
     [Fact]
     public void Messages_are_sent_when_their_batch_is_durable()
     {
@@ -23,8 +22,6 @@ public sealed class OutboxTests
         Assert.Equal(Enumerable.Range(0, 13).Select(i => (3 * (ulong)i) + 2), Take(outbox));
     }
 
-    // Goal: of several acknowledgements to one server that wait for the same batch, only the highest is sent. Other
-    // messages are not merged.
     [Fact]
     public void Waiting_acknowledgements_merge()
     {
@@ -40,7 +37,7 @@ public sealed class OutboxTests
         Assert.Equal([7UL, 8UL, 9UL, 9UL, 9UL], outbox.Take().ToArray().Select(m => m.Index.Value));
     }
 
-    // Goal: while a disk is full, heartbeats add no memory. One reply per leader and kind waits, the latest.
+    // While a disk is full, heartbeats add no memory. One reply per leader and kind waits, the latest.
     [Fact]
     public void Waiting_confirmations_merge()
     {
@@ -55,7 +52,6 @@ public sealed class OutboxTests
         Assert.Equal([(100UL, 0UL), (0UL, 100UL)], outbox.Take().ToArray().Select(m => (m.Round, m.Index.Value)));
     }
 
-    // Goal: an acknowledgement of entries that did not fit into a batch waits for the next batch.
     [Fact]
     public void Acknowledgements_beyond_a_batch_wait_for_the_next()
     {
@@ -69,7 +65,6 @@ public sealed class OutboxTests
         Assert.Equal(7UL, Assert.Single(outbox.Take().ToArray()).Index.Value);
     }
 
-    // Goal: when the term changes, waiting messages are dropped.
     [Fact]
     public void A_new_term_drops_the_waiting_messages()
     {

@@ -48,7 +48,7 @@ public sealed class ProgressPropertyTests
         Offer,
     }
 
-    // Goal: after any events, the next index, the match, and whether more may be sent agree with a simple model. The
+    // After any events, the next index, the match, and whether more may be sent agree with a simple model. The
     // match never decreases and stays below the next index, and the entries in flight never exceed the window. §3.5,
     // §10.2.1.
     [Fact]
@@ -80,7 +80,7 @@ public sealed class ProgressPropertyTests
         Assert.True(taken.Values.Min() > 50 && fullest > 8, $"{fullest} in flight; {string.Join(", ", taken)}");
     }
 
-    // Goal: no sequence of events makes the leader neglect a follower. Once the follower answers again, it soon has the
+    // No sequence of events makes the leader neglect a follower. Once the follower answers again, it soon has the
     // whole log. §3.5.
     [Fact]
     public void A_follower_that_replies_catches_up_from_any_state() => Prop.ForAll(

@@ -7,7 +7,6 @@ public sealed class ProgressTests
 {
     private static readonly MonoTime Now = new(5);
 
-    // Goal: a leader first probes right after the end of its own log, with one Append at a time.
     [Fact]
     public void A_new_follower_is_probed_once_at_a_time()
     {
@@ -18,7 +17,6 @@ public sealed class ProgressTests
         Assert.Equal((11UL, false), (p.Next.Value, p.MaySend));
     }
 
-    // Goal: the first match starts the pipeline, and sending advances the next index immediately.
     [Fact]
     public void A_match_starts_the_pipeline()
     {
@@ -36,7 +34,6 @@ public sealed class ProgressTests
         Assert.Equal(13UL, p.Match.Value);
     }
 
-    // Goal: a refusal moves a probe back, but never before the match. A refusal of an older message is ignored.
     [Fact]
     public void Only_the_answer_to_the_last_probe_moves_it()
     {
@@ -50,7 +47,7 @@ public sealed class ProgressTests
         Assert.False(p.IsFreshRejection(new LogIndex(10)));
     }
 
-    // Goal: a refusal in the pipeline means that messages were lost, so the leader returns to the match. Refusals from
+    // A refusal in the pipeline means that messages were lost, so the leader returns to the match. Refusals from
     // before the match are stale.
     [Fact]
     public void A_refusal_in_the_pipeline_goes_back_to_the_match()
@@ -67,8 +64,6 @@ public sealed class ProgressTests
         Assert.Equal((ProgressState.Probe, 11UL, true, 0UL), (p.State, p.Next.Value, p.MaySend, p.CommitSent.Value));
     }
 
-    // Goal: the answer to a heartbeat makes a ping due if the follower lags and has not advanced since the previous
-    // answer.
     [Fact]
     public void A_ping_is_due_when_nothing_moves_between_two_heartbeats()
     {
@@ -88,7 +83,6 @@ public sealed class ProgressTests
         Assert.False(p.IsPingDue);
     }
 
-    // Goal: an unreachable follower receives nothing until it sends a message, and then only a small one.
     [Fact]
     public void An_unreachable_follower_waits_for_a_sign_of_life()
     {
@@ -102,7 +96,6 @@ public sealed class ProgressTests
         Assert.True(p.IsPingDue);
     }
 
-    // Goal: the window of entries in flight is freed in order, wraps around, and can be cleared as a whole.
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

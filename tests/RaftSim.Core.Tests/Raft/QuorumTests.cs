@@ -6,7 +6,7 @@ namespace RaftSim.Core.Tests.Raft;
 
 public sealed class QuorumTests
 {
-    // Goal: the value reached by a majority is the largest for which more than half of the values are at least as
+    // The value reached by a majority is the largest for which more than half of the values are at least as
     // large. §3.5.
     [Fact]
     public void The_quorum_agrees_with_counting() => Prop.ForAll(
@@ -18,7 +18,7 @@ public sealed class QuorumTests
             return Quorum.Reached(indexes.AsSpan()) == naive;
         }).Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(5000).WithReplay(1, 7));
 
-    // Goal: any two majorities of the same servers overlap, and smaller groups need not. §3.2.
+    // Any two majorities of the same servers overlap, and smaller groups need not. §3.2.
     [Fact]
     public void Majorities_overlap_and_are_as_small_as_can_be()
     {
@@ -29,12 +29,11 @@ public sealed class QuorumTests
         }
     }
 
-    // Goal: asking for the majority of no servers is an error.
     [Fact]
     public void A_quorum_of_zero_voters_is_refused() =>
         Assert.Throws<InvariantException>(() => Quorum.Reached(Span<LogIndex>.Empty));
 
-    // Goal: an election is won by a majority of voters, each counted once, in any order. §3.4.
+    // An election is won by a majority of voters, each counted once, in any order. §3.4.
     [Fact]
     public void Votes_agree_with_counting() => Prop.ForAll(
         ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<byte>(), ArbMap.Default.ArbFor<byte>(),
@@ -54,7 +53,6 @@ public sealed class QuorumTests
             return tally.IsWon == (granted * 2 > voters);
         }).Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(2000).WithReplay(1, 7));
 
-    // Goal: votes of one election do not count in the next.
     [Fact]
     public void A_new_election_starts_without_votes()
     {

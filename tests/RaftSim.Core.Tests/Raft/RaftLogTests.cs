@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft;
 
 public sealed class RaftLogTests
 {
-    // Goal: after any sequence of appends and truncations the log holds the same entries as a plain list. §3.5.
+    // After any sequence of appends and truncations the log holds the same entries as a plain list. §3.5.
     [Property(MaxTest = 300, EndSize = 60, Replay = "1,7", QuietOnSuccess = true)]
     public bool The_log_behaves_like_a_list(int[] steps)
     {
@@ -19,7 +19,7 @@ public sealed class RaftLogTests
         return AreSame(log, model);
     }
 
-    // Goal: a slice that was handed out keeps its content when the log is truncated and grows again. §3.5.
+    // A slice that was handed out keeps its content when the log is truncated and grows again. §3.5.
     [Fact]
     public void A_slice_in_flight_never_changes()
     {
@@ -38,7 +38,7 @@ public sealed class RaftLogTests
         Assert.Equal(1UL, log.TermAt(new LogIndex(61)).Value);
     }
 
-    // Goal: slices cover a range without gap or overlap, wherever chunks begin. §3.5.
+    // Slices cover a range without gap or overlap, wherever chunks begin. §3.5.
     [Theory]
     [InlineData(1, 1)]
     [InlineData(1, 3000)]
@@ -58,7 +58,7 @@ public sealed class RaftLogTests
             entries.Select(e => e.Index.Value));
     }
 
-    // Goal: the search by term finds the same entry as a loop from the end. §3.5.
+    // The search by term finds the same entry as a loop from the end. §3.5.
     [Property(MaxTest = 500, Replay = "1,7", QuietOnSuccess = true)]
     public bool The_search_by_term_agrees_with_a_linear_scan(byte[] steps, byte index, byte term)
     {
@@ -79,7 +79,6 @@ public sealed class RaftLogTests
         return log.LastWithTermAtMost(new LogIndex(index), new Term(term)) == expected;
     }
 
-    // Goal: the log refuses calls that would corrupt it.
     [Fact]
     public void Gaps_and_decreasing_terms_are_refused()
     {
@@ -93,7 +92,6 @@ public sealed class RaftLogTests
         Assert.Equal((3UL, 2UL), (log.LastIndex.Value, log.LastTerm.Value));
     }
 
-    // Goal: a log can be emptied and filled again.
     [Fact]
     public void A_log_can_be_emptied()
     {

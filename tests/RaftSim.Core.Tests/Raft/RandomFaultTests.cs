@@ -9,7 +9,7 @@ public sealed class RandomFaultTests(ITestOutputHelper output)
 
     private static ulong SeedsPerCase => (ulong)Repeats.Of(quick: 25, full: 150);
 
-    // Goal: no schedule of lost and repeated messages, partitions, crashes, snapshots, transfers and changes breaks
+    // No schedule of lost and repeated messages, partitions, crashes, snapshots, transfers and changes breaks
     // figure 3.2 of the dissertation or makes a read stale, and the cluster works again once the faults end.
     [Theory]
     [InlineData(1, 1, false)]

@@ -4,7 +4,7 @@ namespace RaftSim.Core.Tests.Raft;
 
 public sealed class SilentLeaderTests
 {
-    // Goal: a server that cannot campaign also forgets a silent leader. Otherwise it would contact a dead leader
+    // A server that cannot campaign also forgets a silent leader. Otherwise it would contact a dead leader
     // forever. Found by seed 124 of the simulator: a non-voter that did not know of its removal kept announcing itself
     // to a leader long gone.
     [Fact]

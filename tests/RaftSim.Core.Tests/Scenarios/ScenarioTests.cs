@@ -12,7 +12,7 @@ public sealed class ScenarioTests
 
     public static TheoryData<string> Stories => new(Files().Select(f => Path.GetFileName(f)!));
 
-    // Goal: every scenario produces its expected output, and the five properties of figure 3.2 hold after each of its
+    // Every scenario produces its expected output, and the five properties of figure 3.2 hold after each of its
     // events.
     [Theory]
     [MemberData(nameof(Stories))]
@@ -30,7 +30,6 @@ public sealed class ScenarioTests
         ScenarioFile.Check(name, text);
     }
 
-    // Goal: the scenarios exist, and each begins with a title that names its section of the dissertation.
     [Fact]
     public void Every_scenario_has_a_title_and_names_its_section()
     {
@@ -44,7 +43,7 @@ public sealed class ScenarioTests
         });
     }
 
-    // Goal: a scenario with an unmet expectation fails and reports the line. Without this the other tests would prove
+    // A scenario with an unmet expectation fails and reports the line. Without this the other tests would prove
     // nothing.
     [Fact]
     public void A_changed_expectation_fails()
@@ -63,7 +62,6 @@ public sealed class ScenarioTests
         Assert.Throws<FailException>(() => ScenarioFile.Check("bad.txt", Story + "s3 is here, too\n"));
     }
 
-    // Goal: an invalid command is refused with file and line, and never ignored.
     [Theory]
     [InlineData("elcet 1", "'elcet' is no command; there are: add applied")]
     [InlineData("elect", "elect: a server is missing")]
@@ -92,7 +90,6 @@ public sealed class ScenarioTests
         Assert.StartsWith($"wrong.txt:6: {problem}", e.Message);
     }
 
-    // Goal: a file without the line of dashes in the right place is refused, not partly read.
     [Theory]
     [InlineData("settle\n----\n", "x.txt:1: a scenario begins with the command cluster")]
     [InlineData("----\n", "x.txt:1: there is no command above the dashes")]
@@ -104,7 +101,6 @@ public sealed class ScenarioTests
         Assert.Equal(problem, e.Message);
     }
 
-    // Goal: every command appears in the documentation of the language and in a scenario.
     [Fact]
     public void Every_command_is_documented_and_used()
     {

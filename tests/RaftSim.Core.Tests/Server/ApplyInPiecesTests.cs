@@ -19,7 +19,7 @@ public sealed class ApplyInPiecesTests
     public ApplyInPiecesTests() =>
         _disk = new SimDisk(new Prng(1), new SimDiskOptions(), (wake, _) => _wakes.Enqueue(wake));
 
-    // Goal: a long log that is applied again after a restart is not copied into one array of the same size.
+    // A long log that is applied again after a restart is not copied into one array of the same size.
     [Fact]
     public void A_long_log_is_applied_completely_and_in_order_in_batches_of_1000()
     {
@@ -43,7 +43,7 @@ public sealed class ApplyInPiecesTests
         Assert.Contains(1_000, _pieces);
     }
 
-    // Goal: a program that sets no limit for the log's memory can read every entry, even beyond the usual limit of 16 MiB.
+    // A program that sets no limit for the log's memory can read every entry, even beyond the usual limit of 16 MiB.
     [Fact]
     public void Without_a_memory_limit_every_entry_stays_readable()
     {

@@ -6,7 +6,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Snapshots of a state that fits into one array.</summary>
 public sealed class ByteSnapshotTests
 {
-    // Goal: what is captured is read in pieces of any size, and becomes the state when it is committed and not before.
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
@@ -28,7 +27,6 @@ public sealed class ByteSnapshotTests
         Assert.Equal("something", state);
     }
 
-    // Goal: a state that cannot be read is rejected before it replaces anything.
     [Fact]
     public void A_state_that_cannot_be_read_is_rejected_before_it_replaces_anything()
     {

@@ -9,7 +9,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests which states have equal checksums, and which verdicts a server accepts.</summary>
 public sealed partial class ChecksummerTests
 {
-    // Goal: the order in JSON does not count, but which value belongs to which name does. Other bytes count as they are.
+    // The order in JSON does not count, but which value belongs to which name does. Other bytes count as they are.
     [Theory]
     [InlineData("""{"a":1,"b":[2,3]}""", """{ "b":[3,2], "a":1 }""", true)]
     [InlineData("""{"a":1,"b":2}""", """{"a":2,"b":1}""", false)]
@@ -21,7 +21,7 @@ public sealed partial class ChecksummerTests
     public void Only_the_order_in_json_is_ignored(string one, string other, bool isEqual) =>
         Assert.Equal(isEqual, Digest.OfState(Encoding.UTF8.GetBytes(one)) == Digest.OfState(Encoding.UTF8.GetBytes(other)));
 
-    // Goal: a typed state is compared whatever its past, unless it is large or another version has another type for it.
+    // A typed state is compared whatever its past, unless it is large or another version has another type for it.
     [Fact]
     public void A_typed_state_has_a_checksum()
     {
@@ -32,7 +32,7 @@ public sealed partial class ChecksummerTests
         Assert.Null(new Holder<int[]>(new int[600_000]).GetStateChecksum());
     }
 
-    // Goal: a server that has lost its running checksum in a snapshot of an older version is not compared by it.
+    // A server that has lost its running checksum in a snapshot of an older version is not compared by it.
     [Fact]
     public void Sums_with_different_starts_are_not_compared()
     {
@@ -41,11 +41,10 @@ public sealed partial class ChecksummerTests
         Assert.False(sample.AgreesWith(new(new(new(2), new(9), 2), null, 0)));
     }
 
-    // Goal: events are compared like answers, and a checksum that throws leaves these to compare.
+    // Events are compared like answers, and a checksum that throws leaves these to compare.
     [Fact]
     public void Events_count() => Assert.False(SampleOf(new Publisher(1)).AgreesWith(SampleOf(new Publisher(2))));
 
-    // Goal: a verdict counts only for the state that it is about, and ends with that state.
     [Fact]
     public void A_verdict_belongs_to_a_state()
     {

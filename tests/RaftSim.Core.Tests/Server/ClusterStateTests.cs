@@ -16,7 +16,7 @@ public sealed class ClusterStateTests
     public static TheoryData<string> Store =>
         ["store-set-roundtrip", "store-cas-wrong-index", "derived-store-cas-no-config", "derived-create-index-preserved"];
 
-    // Goal: the published cases of the record hold. Settings are stored with their indexes, and a check-and-set needs
+    // The published cases of the record hold. Settings are stored with their indexes, and a check-and-set needs
     // the right index.
     [Theory]
     [MemberData(nameof(Store))]
@@ -52,7 +52,7 @@ public sealed class ClusterStateTests
         }
     }
 
-    // Goal: initial settings are written only once. Nomad: "written by the first leader, afterwards ignored".
+    // Initial settings are written only once. Nomad: "written by the first leader, afterwards ignored".
     [Fact]
     public void Initial_settings_are_written_once()
     {
@@ -63,7 +63,6 @@ public sealed class ClusterStateTests
         Assert.Equal(new LogIndex(3), _state.ModifyIndex);
     }
 
-    // Goal: CreateIndex keeps the index of the first write, and ModifyIndex follows every write.
     [Fact]
     public void An_unconditional_write_keeps_the_create_index()
     {
@@ -74,7 +73,6 @@ public sealed class ClusterStateTests
         Assert.Equal(new LogIndex(8), _state.ModifyIndex);
     }
 
-    // Goal: a check-and-set applies only if a record exists and its ModifyIndex equals the given index.
     [Theory]
     [InlineData(3, true)]
     [InlineData(2, false)]
@@ -88,7 +86,6 @@ public sealed class ClusterStateTests
         Assert.Equal(new LogIndex(isWritten ? 8UL : 3UL), _state.ModifyIndex);
     }
 
-    // Goal: without a record no check-and-set applies, not even one with index 0.
     [Fact]
     public void A_conditional_write_needs_a_record()
     {

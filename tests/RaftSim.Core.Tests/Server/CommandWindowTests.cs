@@ -7,7 +7,6 @@ public sealed class CommandWindowTests
 {
     private readonly CommandWindow _window = new();
 
-    // Goal: a copy of a command is recognised, even if other commands came in between.
     [Fact]
     public void A_command_is_accepted_once()
     {
@@ -18,8 +17,6 @@ public sealed class CommandWindowTests
         Assert.True(_window.TryTake(Command(4)));
     }
 
-    // Goal: the numbers of different origins are independent, and so are those of one server before and after a
-    // restart.
     [Fact]
     public void Origins_and_incarnations_are_distinguished()
     {
@@ -28,7 +25,7 @@ public sealed class CommandWindowTests
         Assert.True(_window.TryTake(Command(5) with { Origin = new ServerId("b") }));
     }
 
-    // Goal: a command too old for the window is refused, because it may be a copy.
+    // A command too old for the window is refused, because it may be a copy.
     [Fact]
     public void A_command_older_than_the_window_is_not_accepted()
     {
@@ -37,7 +34,6 @@ public sealed class CommandWindowTests
         Assert.True(_window.TryTake(Command(11)));
     }
 
-    // Goal: the window agrees with a set that remembers everything, as long as numbers stay inside the window.
     [Property(Replay = "1,7", QuietOnSuccess = true)]
     public bool The_window_agrees_with_a_set(int[] numbers)
     {

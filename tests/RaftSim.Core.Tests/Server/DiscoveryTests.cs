@@ -5,7 +5,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests how a server looks for its cluster, and what it makes of the announcements of others.</summary>
 public sealed class DiscoveryTests
 {
-    // Goal: an empty server asks every other listed server for an answer, once in each interval.
     [Fact]
     public void An_empty_server_announces_itself_to_all_listed_servers()
     {
@@ -18,7 +17,6 @@ public sealed class DiscoveryTests
         Assert.Equal(rig.Now + rig.Self.Options.AnnounceInterval, rig.Discovery.NextDeadline);
     }
 
-    // Goal: only a server of this cluster at its configured address is a member, and one of another cluster is ignored.
     [Fact]
     public void Announcements_are_sorted_by_their_sender()
     {
@@ -31,7 +29,7 @@ public sealed class DiscoveryTests
         Assert.Equal(ReasonCode.OtherCluster, Assert.Single(rig.Events).Code.Reason);
     }
 
-    // Goal: a cluster that writes to the former server at this address is joined, but only while it keeps writing.
+    // A cluster that writes to the former server at this address is joined, but only while it keeps writing.
     [Fact]
     public void An_empty_server_asks_its_former_cluster_until_that_falls_silent()
     {

@@ -20,7 +20,6 @@ public sealed class FailureDetectorTests
         _detector.BeginTerm(_own.Id, At(100));
     }
 
-    // Goal: a server gets the whole timeout to contact a new leader before it counts as failed.
     [Fact]
     public void A_server_that_was_never_heard_from_fails_after_the_timeout()
     {
@@ -29,7 +28,6 @@ public sealed class FailureDetectorTests
         Assert.True(_detector.IsAlive(_own, At(1_000)));
     }
 
-    // Goal: a failure and a return are each reported once, and again in a new term.
     [Fact]
     public void A_change_is_reported_once()
     {
@@ -47,7 +45,7 @@ public sealed class FailureDetectorTests
         Assert.False(_detector.TakeChange(_other, At(120)));
     }
 
-    // Goal: a message from a server that came back with an empty folder does not make its former self count as alive.
+    // A message from a server that came back with an empty folder does not make its former self count as alive.
     [Fact]
     public void Another_data_folder_is_another_server()
     {
@@ -55,8 +53,6 @@ public sealed class FailureDetectorTests
         Assert.False(_detector.IsAlive(_other, At(110)));
     }
 
-    // Goal: autopilot gets the settings of this server from its options, and those of the others from their
-    // announcements.
     [Fact]
     public void The_autopilot_sees_what_servers_announce()
     {

@@ -12,7 +12,6 @@ public sealed class FirstClusterTests
 
     private readonly FirstCluster _first = new(_listed, _a, "global");
 
-    // Goal: a cluster forms once all listed servers have answered, are empty and have met each other.
     [Fact]
     public void A_cluster_forms_when_all_servers_are_empty_and_know_each_other()
     {
@@ -25,7 +24,6 @@ public sealed class FirstClusterTests
         Assert.Equal(_b.Disk, formed.Servers[1].Disk);
     }
 
-    // Goal: a single server that has not answered yet delays the cluster.
     [Fact]
     public void A_cluster_waits_for_the_last_listed_server()
     {
@@ -35,7 +33,6 @@ public sealed class FirstClusterTests
         Assert.Contains("has not answered", why, StringComparison.Ordinal);
     }
 
-    // Goal: the servers must have met each other, not only the one that forms the cluster.
     [Fact]
     public void A_cluster_waits_until_all_servers_know_each_other()
     {
@@ -45,7 +42,7 @@ public sealed class FirstClusterTests
         Assert.Contains("has not reached all peers", why, StringComparison.Ordinal);
     }
 
-    // Goal: servers of different regions do not form a cluster, because they could not join one later either.
+    // Servers of different regions do not form a cluster, because they could not join one later either.
     [Fact]
     public void No_cluster_forms_across_two_regions()
     {
@@ -55,7 +52,7 @@ public sealed class FirstClusterTests
         Assert.Contains("is in region eu, not global", why, StringComparison.Ordinal);
     }
 
-    // Goal: a server that lost its disk does not form a second cluster beside the first one.
+    // A server that lost its disk does not form a second cluster beside the first one.
     [Fact]
     public void No_cluster_forms_beside_a_server_that_has_a_log()
     {
@@ -65,7 +62,7 @@ public sealed class FirstClusterTests
         Assert.Contains("already has a log", why, StringComparison.Ordinal);
     }
 
-    // Goal: only a server's latest identity counts. All servers must meet a peer again that was wiped in the meantime.
+    // Only a server's latest identity counts. All servers must meet a peer again that was wiped in the meantime.
     [Fact]
     public void A_peer_that_was_wiped_in_between_has_to_be_met_again()
     {
@@ -75,7 +72,6 @@ public sealed class FirstClusterTests
         Assert.Null(_first.TryForm(out _));
     }
 
-    // Goal: only the server with the smallest address ever forms the cluster.
     [Fact]
     public void Only_the_server_with_the_smallest_address_forms_the_cluster()
     {
@@ -86,7 +82,6 @@ public sealed class FirstClusterTests
         Assert.Contains(_a.Address.Value, why, StringComparison.Ordinal);
     }
 
-    // Goal: servers with different lists of peers never form a cluster.
     [Fact]
     public void Servers_with_different_peer_lists_do_not_form_a_cluster()
     {
@@ -96,7 +91,7 @@ public sealed class FirstClusterTests
         Assert.Contains("a different list of peers", why, StringComparison.Ordinal);
     }
 
-    // Goal: all servers agree which one forms the cluster, and know which ones they have not met yet. So they need not
+    // All servers agree which one forms the cluster, and know which ones they have not met yet. So they need not
     // announce every change to all.
     [Fact]
     public void Every_server_knows_the_founder_and_the_missing_peers()
@@ -110,7 +105,7 @@ public sealed class FirstClusterTests
         Assert.False(_first.HasMet(_c.Address));
     }
 
-    // Goal: a list that was handed out never changes, because pending announcements refer to it.
+    // A list that was handed out never changes, because pending announcements refer to it.
     [Fact]
     public void A_published_list_of_known_peers_is_never_modified()
     {
@@ -122,7 +117,6 @@ public sealed class FirstClusterTests
         Assert.Same(_first.MetPeers, _first.MetPeers);
     }
 
-    // Goal: the order of the list and the names in it do not matter.
     [Fact]
     public void The_order_and_names_of_the_list_do_not_matter()
     {
@@ -131,7 +125,6 @@ public sealed class FirstClusterTests
         Assert.NotEqual(_first.ListHash, new FirstCluster([new("", _a.Address)], _a, "global").ListHash);
     }
 
-    // Goal: two servers with the same --id are detected before they form a cluster.
     [Fact]
     public void Two_servers_with_one_id_do_not_form_a_cluster()
     {
@@ -142,7 +135,6 @@ public sealed class FirstClusterTests
         Assert.Contains("same id", why, StringComparison.Ordinal);
     }
 
-    // Goal: a single listed server forms a cluster alone.
     [Fact]
     public void A_single_server_forms_a_cluster_alone()
     {

@@ -4,7 +4,6 @@ namespace RaftSim.Core.Tests.Server;
 
 public sealed class GoTextTests
 {
-    // Goal: ids and addresses in errors are quoted as in Nomad, which prints them with Go's %q.
     [Theory]
     [InlineData("nope", "\"nope\"")]
     [InlineData("", "\"\"")]

@@ -9,7 +9,6 @@ public sealed class InputQueueTests
 
     private readonly InputQueue _inputs = new();
 
-    // Goal: no request overtakes a held one, nor does a stop. Other inputs do.
     [Fact]
     public void Requests_keep_their_order()
     {
@@ -25,7 +24,6 @@ public sealed class InputQueueTests
         Assert.Equal((0, 0, true), (_inputs.Count, _inputs.HeldCount, _inputs.Defer(default)));
     }
 
-    // Goal: a held request starts a round exactly at its limit.
     [Fact]
     public void A_held_request_leaves_at_its_limit()
     {
@@ -36,7 +34,6 @@ public sealed class InputQueueTests
         Assert.Equal((MonoTime.Never, true), (_inputs.Expire(new(15)), _inputs.IsRoundDue));
     }
 
-    // Goal: deferred inputs share one limit, and start a round exactly then.
     [Fact]
     public void Deferred_inputs_leave_at_the_first_limit()
     {
@@ -48,7 +45,6 @@ public sealed class InputQueueTests
         Assert.True(_inputs.LimitDeferral(new(15), new(5)));
     }
 
-    // Goal: the inputs of a round stay as they are while new ones arrive, and are released after it.
     [Fact]
     public void A_round_owns_its_inputs()
     {

@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests how long an empty server asks the cluster of its former self for admission. Source: decision 2.</summary>
 public sealed class JoinWishTests
 {
-    // Goal: the server gives up after it has asked in vain for two failure timeouts. A pause of its own does not count.
+    // The server gives up after it has asked in vain for two failure timeouts. A pause of its own does not count.
     [Theory]
     [InlineData(0, 11)]
     [InlineData(60, 72)]

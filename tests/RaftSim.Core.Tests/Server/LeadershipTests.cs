@@ -6,7 +6,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests how a term of leadership begins and ends, and when a leader changes the configuration.</summary>
 public sealed class LeadershipTests
 {
-    // Goal: a term begins once, the leader becomes ready once, and it writes the first settings once, before autopilot starts.
     [Fact]
     public void A_new_leader_writes_the_first_settings_and_starts_autopilot()
     {
@@ -28,7 +27,6 @@ public sealed class LeadershipTests
         Assert.True(leadership.Autopilot.Driver.IsRunning);
     }
 
-    // Goal: nothing of a term outlives it: no autopilot, no deadline, no admission.
     [Fact]
     public void A_deposed_leader_stops_its_duties()
     {
@@ -44,7 +42,6 @@ public sealed class LeadershipTests
         Assert.Equal(["s1", "s2"], Members(rig));
     }
 
-    // Goal: a listed server is added without a vote, and an unlisted one that does not ask is not added.
     [Fact]
     public void A_leader_admits_listed_servers()
     {
@@ -58,7 +55,6 @@ public sealed class LeadershipTests
         Assert.Contains(rig.Events, static happened => happened.Code.Reason == ReasonCode.NotListed);
     }
 
-    // Goal: a server with the address or the name of a member replaces it only after that member has failed.
     [Theory]
     [InlineData("a2", "s3", ReasonCode.SameAddress)]
     [InlineData("a3", "s2", ReasonCode.SameName)]

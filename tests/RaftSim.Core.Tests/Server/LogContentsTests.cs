@@ -9,7 +9,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>The state that a stored log describes.</summary>
 public sealed class LogContentsTests
 {
-    // Goal: the latest configuration is in force (dissertation §4.1), and settings have the same indexes as on a
+    // The latest configuration is in force (dissertation §4.1), and settings have the same indexes as on a
     // server.
     [Fact]
     public void The_latest_entry_of_each_kind_is_reported()
@@ -27,7 +27,6 @@ public sealed class LogContentsTests
             (1, 3, 1, 2), (contents.Noops, contents.Commands, contents.UserCommands, contents.Configurations));
     }
 
-    // Goal: an empty log describes an empty state.
     [Fact]
     public void An_empty_log_holds_nothing()
     {
@@ -38,8 +37,6 @@ public sealed class LogContentsTests
         Assert.Null(contents.Problem);
     }
 
-    // Goal: an entry that would stop a server is reported: a term lower than the one before, or bytes that are neither
-    // a command nor a configuration.
     [Fact]
     public void An_unusable_entry_is_reported()
     {

@@ -21,7 +21,7 @@ public sealed class LogRestoreTests
         _runner = new StateMachineRunner(_sessions);
     }
 
-    // Goal: only the commit replaces the settings and the machine's state with the saved ones, and the present sessions
+    // Only the commit replaces the settings and the machine's state with the saved ones, and the present sessions
     // stay. The settings count as written now, so a check-and-set with an old index fails.
     [Fact]
     public void A_restore_takes_effect_at_its_commit()
@@ -46,7 +46,6 @@ public sealed class LogRestoreTests
         Assert.Equal(0, _machine.InUse);
     }
 
-    // Goal: whatever comes between its steps, a restore is complete or changes nothing.
     [Theory]
     [InlineData("another restore")]
     [InlineData("a later term")]
@@ -85,7 +84,7 @@ public sealed class LogRestoreTests
         Assert.Equal("oldnew", Text);
     }
 
-    // Goal: a state machine that cannot load the state reports so before the commit and keeps its own state. If that
+    // A state machine that cannot load the state reports so before the commit and keeps its own state. If that
     // happens on one server only, it stops at the commit, because the others continue with another state.
     [Theory]
     [InlineData("begin")]
@@ -101,7 +100,6 @@ public sealed class LogRestoreTests
         Assert.EndsWith("out of ink", fault.Message, StringComparison.Ordinal);
     }
 
-    // Goal: every server refuses invalid content, even if the state machine would accept anything.
     [Fact]
     public void Content_that_is_not_a_state_is_refused()
     {

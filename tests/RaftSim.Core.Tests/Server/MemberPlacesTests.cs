@@ -13,7 +13,7 @@ public sealed class MemberPlacesTests
 
     private readonly MemberTable _members = new();
 
-    // Goal: a server that has moved counts from its new address only if every condition holds.
+    // A server that has moved counts from its new address only if every condition holds.
     [Theory]
     [InlineData("b1 b2 b3", 1, false, true)] // All have moved.
     [InlineData("a1 b2 b3", 1, false, true)] // Most have.
@@ -31,7 +31,7 @@ public sealed class MemberPlacesTests
         Assert.Equal(!counts, places.IsAt(Server(2), new("a2")));
     }
 
-    // Goal: for a server that joined by request, the list counts only if it has at least as many addresses as there are
+    // For a server that joined by request, the list counts only if it has at least as many addresses as there are
     // servers. An older list lacks that server even if it has not moved, and then a copy of its folder at a listed
     // address must not vote.
     [Theory]
@@ -44,7 +44,7 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(joined, Hear(2, "b2", _now, 1), _now, isLeaderless: true));
     }
 
-    // Goal: a list that has the name of a server at its new address, and lacks the old one, is newer than the request to join,
+    // A list that has the name of a server at its new address, and lacks the old one, is newer than the request to join,
     // however short it is. It says nothing about servers with other names, which may be copies.
     [Theory]
     [InlineData("s1=a1 s2=b2", true)]
@@ -59,7 +59,7 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(joined, Hear(2, "b2", _now, 1), _now, isLeaderless: true));
     }
 
-    // Goal: servers that swapped addresses count at their configured ones again after they have swapped back, but only when
+    // Servers that swapped addresses count at their configured ones again after they have swapped back, but only when
     // nothing has been heard from the addresses in between for the failure timeout. They may have stored an entry with those.
     [Theory]
     [InlineData(1)]
@@ -82,7 +82,7 @@ public sealed class MemberPlacesTests
         Assert.False(places.HasMoves);
     }
 
-    // Goal: a process at the configured address does not take the place of a server that has moved if that address is not listed,
+    // A process at the configured address does not take the place of a server that has moved if that address is not listed,
     // or if its log is older. It may be a copy.
     [Theory]
     [InlineData("a1 a3 b3", 1)]
@@ -98,7 +98,6 @@ public sealed class MemberPlacesTests
         Assert.True(places.IsAt(Server(2), new("a3")));
     }
 
-    // Goal: of two servers with the same identity, the one that counts continues to count while it sends messages.
     [Fact]
     public void Of_two_places_only_one_counts()
     {
@@ -115,7 +114,6 @@ public sealed class MemberPlacesTests
         Assert.False(places.IsAt(Server(2), new("b2")));
     }
 
-    // Goal: an address is free if another server of the cluster answers there, even if the list contains it.
     [Fact]
     public void Servers_that_have_swapped_addresses_are_found()
     {
@@ -127,7 +125,7 @@ public sealed class MemberPlacesTests
         Assert.True(places.Announced(Server(2), second, _now, isLeaderless: false));
     }
 
-    // Goal: if any other server answers at an address, the configured one has left it. Its own successor with an empty
+    // If any other server answers at an address, the configured one has left it. Its own successor with an empty
     // folder does not count as another server.
     [Theory]
     [InlineData("s3", true)]
@@ -140,7 +138,6 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(Server(2), Hear(2, "b2", _now, 1), _now, isLeaderless: true));
     }
 
-    // Goal: a server that knows a later address of its own counts only if it has left that one, too.
     [Theory]
     [InlineData("a1 b2 a3", true)]
     [InlineData("a1 b2 a3 c2", false)]
@@ -152,7 +149,7 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(Server(2), moved, _now, isLeaderless: true));
     }
 
-    // Goal: a server counts if its entry is newer than the settled one, even if this server has another or no such entry.
+    // A server counts if its entry is newer than the settled one, even if this server has another or no such entry.
     [Theory]
     [InlineData(1, 7, true)]
     [InlineData(9, 7, true)]
@@ -166,7 +163,7 @@ public sealed class MemberPlacesTests
         Assert.Equal(counts, places.Announced(latest, Hear(2, "b2", _now, addedAt), _now, isLeaderless: true, settled));
     }
 
-    // Goal: while the latest configuration may not be committed, a server that knows only the previous one also counts.
+    // While the latest configuration may not be committed, a server that knows only the previous one also counts.
     [Fact]
     public void A_server_need_not_know_what_may_not_be_committed()
     {
@@ -179,8 +176,6 @@ public sealed class MemberPlacesTests
         Assert.True(places.Announced(latest, moved, _now, isLeaderless: true, settled: before));
     }
 
-    // Goal: a server away from its configured address campaigns only if it has really moved and no process with the
-    // same identity answers elsewhere.
     [Fact]
     public void A_copy_does_not_campaign()
     {
@@ -195,7 +190,7 @@ public sealed class MemberPlacesTests
         Assert.True(moved.MayCampaign(Server(1), _now + Duration.Seconds(6), isLeaderless: false));
     }
 
-    // Goal: a new leader corrects all addresses in one change. So it waits for the servers that may have moved, but not
+    // A new leader corrects all addresses in one change. So it waits for the servers that may have moved, but not
     // forever.
     [Fact]
     public void All_addresses_are_corrected_at_once()

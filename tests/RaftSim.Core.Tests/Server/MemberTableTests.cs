@@ -9,7 +9,6 @@ public sealed class MemberTableTests
 
     private readonly MemberTable _table = new();
 
-    // Goal: a wiped server is a new member, and its messages do not count for its former self.
     [Fact]
     public void A_wiped_server_is_another_member()
     {
@@ -20,7 +19,6 @@ public sealed class MemberTableTests
         Assert.Equal(new DiskId(2, 2), _table.FindLatest(_address)!.Disk);
     }
 
-    // Goal: the table is bounded, and a new member replaces the one that has been silent longest.
     [Fact]
     public void The_member_that_was_silent_longest_makes_room()
     {

@@ -11,7 +11,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>A new membership for a server in a cluster that has lost its majority for good.</summary>
 public sealed class MembershipRecoveryTests
 {
-    // Goal: a crash between storing a fetched snapshot and the log after it leaves entries that contradict the
+    // A crash between storing a fetched snapshot and the log after it leaves entries that contradict the
     // snapshot. The new membership must come after the snapshot, or the server would drop it together with those
     // entries (dissertation §5.2).
     [Fact]
@@ -46,8 +46,6 @@ public sealed class MembershipRecoveryTests
         Assert.Equal((new LogIndex(11), 1), (node.Status.LastIndex, node.Status.Configuration.Servers.Length));
     }
 
-    // Goal: the listed servers become voters and keep their identities. The term of the new entry is higher than any
-    // used before, and the server votes for itself in it.
     [Fact]
     public void The_listed_servers_are_kept_unchanged()
     {
@@ -65,7 +63,7 @@ public sealed class MembershipRecoveryTests
         Assert.False(plan.IsMajority);
     }
 
-    // Goal: a server with a new address keeps its identity and gets that address. For other servers this is impossible,
+    // A server with a new address keeps its identity and gets that address. For other servers this is impossible,
     // because the log does not show which one has moved.
     [Fact]
     public void A_server_may_have_moved()
@@ -80,7 +78,7 @@ public sealed class MembershipRecoveryTests
         Assert.Null(Plan(folder, out problem, 8, 9));
     }
 
-    // Goal: the new term is higher than that of the last entry. That term can be later than the stored one, because
+    // The new term is higher than that of the last entry. That term can be later than the stored one, because
     // there was no vote in the term of the first configuration.
     [Fact]
     public void The_term_is_above_that_of_the_last_entry()
@@ -91,7 +89,7 @@ public sealed class MembershipRecoveryTests
         Assert.True(plan.Term > new Term(9));
     }
 
-    // Goal: two recoveries from copies of one folder must not create two entries with the same index and term.
+    // Two recoveries from copies of one folder must not create two entries with the same index and term.
     [Fact]
     public void Each_recovery_draws_a_term_of_its_own()
     {
@@ -103,7 +101,7 @@ public sealed class MembershipRecoveryTests
         Assert.NotEqual(first, second);
     }
 
-    // Goal: the plan shows if the listed servers are a majority, which needs no recovery.
+    // The plan shows if the listed servers are a majority, which needs no recovery.
     [Fact]
     public void A_list_with_a_majority_is_recognized()
     {
@@ -113,7 +111,6 @@ public sealed class MembershipRecoveryTests
         Assert.False(Plan(folder, out _, 1)!.IsMajority);
     }
 
-    // Goal: an invalid list is refused with the rule that it breaks.
     [Theory]
     [InlineData("1 4",
         "10.0.0.4:1 is not in the latest configuration in its log, at index 1; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
@@ -128,7 +125,6 @@ public sealed class MembershipRecoveryTests
         Assert.Equal(rule, problem);
     }
 
-    // Goal: a folder that cannot lead a cluster is refused with the reason.
     [Fact]
     public void A_wrong_folder_is_refused()
     {
@@ -149,7 +145,7 @@ public sealed class MembershipRecoveryTests
         Assert.Throws<ArgumentException>(() => Plan(falling, out _, 1));
     }
 
-    // Goal: the recovered server elects itself and commits its whole log, including an unfinished configuration change
+    // The recovered server elects itself and commits its whole log, including an unfinished configuration change
     // (dissertation §4.1: the latest one counts). It grants no other vote in the term of the recovery.
     [Fact]
     public void The_server_leads_alone_and_commits_its_log()

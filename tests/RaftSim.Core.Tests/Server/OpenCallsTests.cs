@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests when the requests of callers go to their server. Source: docs/ARCHITECTURE.md, Threads.</summary>
 public sealed class OpenCallsTests
 {
-    // Goal: a command waits for earlier commands, a query for any caller, and both for a busy pool. A watch is no load.
+    // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch is no load.
     [Theory]
     [InlineData("", false, true, "Alone Alone Alone")]
     [InlineData("w", false, true, "Alone Alone Alone")]
@@ -16,7 +16,6 @@ public sealed class OpenCallsTests
     public void A_request_waits_only_for_a_reason(string open, bool isPoolBusy, bool mayGather, string routes) => Assert.Equal(
         routes, string.Join(' ', "cqo".Select(kind => With(open, isPoolBusy).RouteOf(RequestOf(kind), mayGather))));
 
-    // Goal: a batch leaves when no command is under way, or when it is full.
     [Theory]
     [InlineData("", 0, false)]
     [InlineData("cq", 1, true)]
@@ -25,7 +24,6 @@ public sealed class OpenCallsTests
     [InlineData("ccccc", 3, true)]
     public void A_batch_leaves_on_time(string open, int held, bool isDue) => Assert.Equal(isDue, With(open).IsBatchDue(held));
 
-    // Goal: a reply reaches its own caller once, which then no longer counts.
     [Fact]
     public void An_answered_caller_is_gone()
     {
@@ -34,7 +32,6 @@ public sealed class OpenCallsTests
         Assert.Equal(CallRoute.Posted, calls.RouteOf(RequestOf('c'), mayGather: true));
     }
 
-    // Goal: at a stop every caller gets a reply, and only a write may have been carried out.
     [Fact]
     public void A_stop_answers_every_caller()
     {

@@ -6,7 +6,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests the order in which a server keeps its requests.</summary>
 public sealed class OrderedRequestsTests
 {
-    // Goal: requests stay in order of their identities, whether they enter and leave at the ends or in the middle.
     [Property(Replay = "1,7", QuietOnSuccess = true)]
     public void Requests_are_kept_as_in_a_sorted_list(ulong seed)
     {

@@ -7,7 +7,6 @@ public sealed class ReadRoundsTests
 {
     private readonly ReadRounds<string, Round> _rounds = new(static server => new(server));
 
-    // Goal: callers share a request to their own server, and never one that was sent before they came.
     [Fact]
     public void Callers_share_only_a_later_request()
     {
@@ -24,7 +23,6 @@ public sealed class ReadRoundsTests
         Join("a", isSent: true);
     }
 
-    // Goal: a request is cancelled exactly when its last caller gives up, and is not sent then.
     [Fact]
     public void The_last_caller_cancels_a_request()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>The figures of a leader's latest commits.</summary>
 public sealed class RecentCommitsTests
 {
-    // Goal: the figures cover exactly the span that they state: since the election at first, then about ten seconds.
     [Fact]
     public void Commits_count_for_ten_seconds()
     {
@@ -23,7 +22,6 @@ public sealed class RecentCommitsTests
         Assert.Equal(new(Ms(9_750), 0, Ms(0), Ms(0)), commits.At(At(60_000)));
     }
 
-    // Goal: a server that leads again does not report the commits of its former term.
     [Fact]
     public void A_new_term_begins_without_commits()
     {

@@ -8,7 +8,6 @@ public sealed class RecordChangesTests
 {
     private readonly RecordTable _table = new();
 
-    // Goal: a reader gets what was written and deleted after its index, also through another server, and nothing else.
     [Fact]
     public void A_reader_gets_only_the_changes()
     {
@@ -26,7 +25,6 @@ public sealed class RecordChangesTests
         Assert.Null(_table.Read(new("a/") { Known = new(2) }).Deleted);
     }
 
-    // Goal: a reader from before a snapshot, or from before the remembered changes, gets all records. No reader misses one.
     [Fact]
     public void A_reader_that_is_far_behind_gets_everything()
     {

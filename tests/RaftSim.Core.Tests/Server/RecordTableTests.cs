@@ -11,7 +11,6 @@ public sealed class RecordTableTests
     private readonly ReplicatedState _state = new();
     private ulong _index;
 
-    // Goal: a record carries the indexes of its creation and its last change, and a deletion removes it.
     [Fact]
     public void Records_are_written_and_deleted()
     {
@@ -22,7 +21,6 @@ public sealed class RecordTableTests
         Assert.Equal(["b=2 1 1"], Shown(_state));
     }
 
-    // Goal: if one index does not match, the command changes no record. Index 0 means that the record must not exist.
     [Fact]
     public void A_command_is_applied_completely_or_not_at_all()
     {
@@ -33,7 +31,6 @@ public sealed class RecordTableTests
         Assert.Equal(CommandEffect.RecordsWritten, Write(new RecordWrite("a", Bytes("2")) { Cas = 1 }));
     }
 
-    // Goal: the total size of records is limited, but a change that makes them smaller always succeeds.
     [Fact]
     public void Records_are_bounded()
     {
@@ -47,7 +44,6 @@ public sealed class RecordTableTests
         Assert.Equal(CommandEffect.RecordsWritten, Write(new RecordWrite("0", null), new RecordWrite("8", large)));
     }
 
-    // Goal: a snapshot contains the records with their indexes.
     [Fact]
     public void A_snapshot_contains_the_records()
     {
@@ -70,7 +66,7 @@ public sealed class RecordTableTests
         Assert.Equal(new LogIndex(2), other.Cluster.Records.Index);
     }
 
-    // Goal: a saved state replaces the records, but one from before the first token does not take away the tokens of the cluster.
+    // A saved state replaces the records, but one from before the first token does not take away the tokens of the cluster.
     [Fact]
     public void A_saved_state_from_before_the_first_token_leaves_the_records()
     {

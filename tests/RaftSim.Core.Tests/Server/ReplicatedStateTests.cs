@@ -20,7 +20,6 @@ public sealed class ReplicatedStateTests
 
     public ReplicatedStateTests() => _sessions = new SessionMachine(_machine);
 
-    // Goal: a user's command reaches the state machine with all data of its entry.
     [Fact]
     public void A_user_command_goes_to_the_state_machine()
     {
@@ -31,7 +30,6 @@ public sealed class ReplicatedStateTests
         Assert.Equal(new AppliedEntry(new(8), new(2), new(5), _id, command.Payload), entry);
     }
 
-    // Goal: the cluster time of session commands never decreases, whatever the clock of a new leader shows.
     [Fact]
     public void A_session_command_carries_the_cluster_time()
     {
@@ -43,7 +41,7 @@ public sealed class ReplicatedStateTests
         Assert.Equal(Duration.Seconds(9), _state.Cluster.ClusterTime);
     }
 
-    // Goal: the engine learns whether settings were written, which is its answer to a check-and-set.
+    // The engine learns whether settings were written, which is its answer to a check-and-set.
     [Fact]
     public void Settings_are_written_or_kept()
     {
@@ -58,8 +56,6 @@ public sealed class ReplicatedStateTests
             (_state.Cluster.Autopilot!.MaxTrailingLogs, _state.Cluster.CreateIndex.Value, _state.Cluster.ModifyIndex.Value));
     }
 
-    // Goal: a snapshot of any content, read and written in pieces of any size, restores everything as it was at its
-    // capture.
     [Fact]
     public void A_snapshot_restores_everything_as_of_its_capture()
     {
@@ -89,7 +85,6 @@ public sealed class ReplicatedStateTests
         }
     }
 
-    // Goal: the content has the same form as on disks and between servers: manifest, sessions, state machine.
     [Fact]
     public void The_content_of_a_snapshot_is_the_stored_one()
     {
@@ -102,7 +97,6 @@ public sealed class ReplicatedStateTests
         Assert.Equal([.. SnapshotPrefix.Of(SnapshotMap.Encode(manifest)), .. sessions.ReadAll(100)], Content(100));
     }
 
-    // Goal: a snapshot that ends before the state machine's part is refused and changes nothing.
     [Fact]
     public void A_truncated_snapshot_changes_nothing()
     {
@@ -124,7 +118,6 @@ public sealed class ReplicatedStateTests
         }
     }
 
-    // Goal: if the state machine fails to commit its part, the cluster's part stays as it was.
     [Fact]
     public void A_state_machine_that_cannot_commit_keeps_the_cluster_as_it_was()
     {
@@ -140,7 +133,6 @@ public sealed class ReplicatedStateTests
         Assert.Equal(2UL, _state.Cluster.Autopilot!.MaxTrailingLogs);
     }
 
-    // Goal: an impossible length is immediately reported as damage.
     [Fact]
     public void An_absurd_length_is_reported_as_damage()
     {
@@ -151,7 +143,6 @@ public sealed class ReplicatedStateTests
         Assert.Equal("the snapshot's manifest cannot have -1 bytes", fault.Message);
     }
 
-    // Goal: without snapshots of the state machine there are no snapshots at all.
     [Fact]
     public void A_state_machine_without_snapshot_support_gives_no_snapshot()
     {

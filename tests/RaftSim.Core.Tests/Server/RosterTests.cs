@@ -9,7 +9,7 @@ public sealed class RosterTests
 {
     private static readonly ServerId _id = new("follower");
 
-    // Goal: whatever was lost, late or restarted before, a follower has the leader's roster after a few rounds, although one
+    // Whatever was lost, late or restarted before, a follower has the leader's roster after a few rounds, although one
     // message cannot carry it. Then the messages are empty.
     [Fact]
     public void A_follower_catches_up_after_any_faults()
@@ -54,7 +54,7 @@ public sealed class RosterTests
         }
     }
 
-    // Goal: a follower knows since when its leader sends no roster, so that it can ask the others itself.
+    // A follower knows since when its leader sends no roster, so that it can ask the others itself.
     [Fact]
     public void A_leader_of_an_older_release_is_noticed()
     {

@@ -2,7 +2,6 @@ namespace RaftSim.Core.Tests.Server;
 
 public sealed class ServerAddressTests
 {
-    // Goal: an operator can write an address in any form that means the same host and port.
     [Theory]
     [InlineData("VM:4647", "vm:4647")]
     [InlineData("[::1]:4647", "[0:0:0:0:0:0:0:1]:4647")]
@@ -15,7 +14,6 @@ public sealed class ServerAddressTests
         Assert.True(new ServerAddress(right).IsSameAs(new ServerAddress(left)));
     }
 
-    // Goal: addresses with another host or port differ, and a malformed text equals only itself.
     [Theory]
     [InlineData("vm:4647", "vm:4648")]
     [InlineData("vm:4647", "vm2:4647")]
@@ -34,7 +32,6 @@ public sealed class ServerAddressTests
         Assert.False(new ServerAddress(right).IsSameAs(new ServerAddress(left)));
     }
 
-    // Goal: two missing addresses are equal.
     [Fact]
     public void Two_empty_addresses_are_the_same() => Assert.True(default(ServerAddress).IsSameAs(default));
 }

@@ -14,7 +14,6 @@ public sealed class ServerChoiceTests
         new("e", "a.global", "10.0.0.5:1"),
     ];
 
-    // Goal: a name with or without its region, an id and an address all mean the server; an id comes before a name.
     [Theory]
     [InlineData("s1", "a")]
     [InlineData("s1.global", "a")]
@@ -27,7 +26,6 @@ public sealed class ServerChoiceTests
     public void A_server_is_found_by_name_id_or_address(string text, string id) =>
         Assert.Equal(id, new ServerChoice(text, _servers).Server?.Id);
 
-    // Goal: no part of a name means a server, and the line lists each server by a text that means only it.
     [Theory]
     [InlineData("")]
     [InlineData("s")]
@@ -42,7 +40,6 @@ public sealed class ServerChoiceTests
             choice.Problem);
     }
 
-    // Goal: a name that two servers have means neither.
     [Fact]
     public void A_shared_name_is_ambiguous()
     {
@@ -53,7 +50,7 @@ public sealed class ServerChoiceTests
             choice.Problem);
     }
 
-    // Goal: a server is not removed by name while another one, which may be its predecessor, has no known name.
+    // A server is not removed by name while another one, which may be its predecessor, has no known name.
     [Fact]
     public void A_server_without_a_name_makes_removal_by_name_ambiguous()
     {

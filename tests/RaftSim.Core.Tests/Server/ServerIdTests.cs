@@ -10,7 +10,7 @@ public sealed class ServerIdTests
         "\uFF21\U0001F600",
     ];
 
-    // Goal: ids are ordered by their UTF-8 bytes, as in the original programs. UTF-16 orders them differently: there a
+    // Ids are ordered by their UTF-8 bytes, as in the original programs. UTF-16 orders them differently: there a
     // surrogate pair is smaller than some of the code points that come before it.
     [Fact]
     public void Ids_are_ordered_by_their_bytes()

@@ -14,11 +14,9 @@ public sealed class ServerOptionsTests
         WallClockOrigin = default,
     };
 
-    // Goal: the defaults are valid.
     [Fact]
     public void The_defaults_are_valid() => _good.Validate();
 
-    // Goal: the error for an invalid value names the value and the rule.
     [Fact]
     public void An_error_names_the_value_and_the_rule()
     {
@@ -37,7 +35,6 @@ public sealed class ServerOptionsTests
         AssertRefused(_good with { Peers = [.. _good.Peers, .. _good.Peers] }, "10.0.0.1:4647", "must not be listed twice");
     }
 
-    // Goal: a server cannot join itself, unless it is a founder that has the same settings as all others.
     [Fact]
     public void A_server_joins_a_cluster_or_forms_one()
     {
@@ -51,7 +48,6 @@ public sealed class ServerOptionsTests
         AssertRefused(listed with { WaitToJoin = true }, "WaitToJoin True", "must not be given together with Peers");
     }
 
-    // Goal: a null setting, which a configuration file can produce, gives an error that names the setting.
     [Fact]
     public void A_setting_that_is_null_is_reported()
     {
@@ -68,7 +64,6 @@ public sealed class ServerOptionsTests
         AssertRefused(_good with { Peers = [new ListedPeer(null!, _address)] }, "Peers 10.0.0.1:4647: must have a name");
     }
 
-    // Goal: several invalid settings are reported together.
     [Fact]
     public void All_problems_are_listed()
     {

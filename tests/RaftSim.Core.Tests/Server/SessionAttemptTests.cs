@@ -12,7 +12,6 @@ public sealed class SessionAttemptTests
 
     public SessionAttemptTests() => Try(_session.Open(default), new SessionReply(_id));
 
-    // Goal: commands get their numbers in order, as soon as the window has room. Each request names the oldest open one.
     [Fact]
     public void Numbers_follow_the_calls_within_the_window()
     {
@@ -31,7 +30,6 @@ public sealed class SessionAttemptTests
         SessionNumber NumberOf(int call) => ((ProposeRequest)_session.Attempt(calls[call], default)).Session!.Value;
     }
 
-    // Goal: the servers are asked in turn, with pauses that double up to a second, until exactly the time limit.
     [Fact]
     public void A_request_is_repeated_until_its_time_is_up()
     {
@@ -45,7 +43,6 @@ public sealed class SessionAttemptTests
         Assert.Equal((Duration.Seconds(60), null), (_session.Patience, new SessionCalls(() => 1, default, default).Patience));
     }
 
-    // Goal: a late failure at a server that the session has left does not move it again.
     [Fact]
     public void Calls_move_on_together()
     {
@@ -58,7 +55,6 @@ public sealed class SessionAttemptTests
         Assert.Equal(2, slow.Server);
     }
 
-    // Goal: a conclusive reply ends a call. It says that nothing was done only if that is true of every attempt.
     [Theory]
     [InlineData(ServerErrorKind.SessionGone, ReasonCode.None, 1, true)]
     [InlineData(ServerErrorKind.Refused, ReasonCode.CommandSkipped, 1, true)]
@@ -75,7 +71,6 @@ public sealed class SessionAttemptTests
         Assert.Equal(coversAll ? kind : ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(Try(doubtful, error)).Kind);
     }
 
-    // Goal: to close a session, each server is asked once.
     [Fact]
     public void Closing_asks_each_server_once()
     {
@@ -84,7 +79,6 @@ public sealed class SessionAttemptTests
             [(null, 1), (null, 2), (_noLeader, 0)], Enumerable.Range(0, 3).Select(_ => (Try(call, _noLeader), call.Server)));
     }
 
-    // Goal: a renewal is due a third of the lifetime after the last request that succeeded, however late its reply was.
     [Fact]
     public void A_renewal_counts_from_the_last_request()
     {

@@ -8,7 +8,6 @@ public sealed class SessionCallsTests
 {
     private readonly SessionCalls _calls = new(() => 1, Duration.Milliseconds(900), repeatFor: Duration.Zero, window: 1);
 
-    // Goal: a command that is abandoned in the middle of the queue frees its payload at once. The others keep their order.
     [Fact]
     public void An_abandoned_command_is_released_at_once()
     {
@@ -24,7 +23,6 @@ public sealed class SessionCallsTests
         Assert.Same(last, Assert.Single(_calls.End(first)));
     }
 
-    // Goal: a failed renewal postpones the next one only if it was due.
     [Theory]
     [InlineData(299, 300)]
     [InlineData(300, 1_300)]
@@ -34,7 +32,6 @@ public sealed class SessionCallsTests
         Assert.Equal(At(next), _calls.KeepAt);
     }
 
-    // Goal: a session that is gone is never renewed again, whenever the caller learns of it and whatever fails later.
     [Fact]
     public void A_session_that_is_gone_is_not_renewed()
     {

@@ -6,7 +6,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>The state machine behind its sessions, and both in a snapshot. Source: dissertation §6.3.</summary>
 public sealed class SessionMachineTests
 {
-    // Goal: only commands reach the state machine, and each command of a session reaches it once.
     [Fact]
     public void The_state_machine_sees_each_command_once()
     {
@@ -25,7 +24,7 @@ public sealed class SessionMachineTests
         Assert.Equal((ApplyOutcome.Applied, (byte)2), (plain.Outcome, plain.Result.Span[0]));
     }
 
-    // Goal: a session in an operator's archive needs no memory, however large it is, and the state after it is restored.
+    // A session in an operator's archive needs no memory, however large it is, and the state after it is restored.
     [Fact]
     public void A_huge_session_of_an_archive_is_passed_over()
     {
@@ -42,8 +41,6 @@ public sealed class SessionMachineTests
         Assert.Equal([7], state);
     }
 
-    // Goal: a snapshot holds sessions and state at one moment, even if commands are applied while it is read, and
-    // whatever the size of the pieces in which it is read and written.
     [Theory]
     [InlineData(1, 1)]
     [InlineData(3, 7)]
@@ -80,7 +77,6 @@ public sealed class SessionMachineTests
         Assert.Equal(ApplyOutcome.Applied, restored.Apply(Entry(7, Propose(1, 2), 12)).Outcome);
     }
 
-    // Goal: an abandoned restore changes neither sessions nor state.
     [Fact]
     public void A_restore_that_is_abandoned_changes_nothing()
     {
@@ -96,7 +92,6 @@ public sealed class SessionMachineTests
         Assert.Equal(1, machine.SessionCount);
     }
 
-    // Goal: content with incomplete or invalid sessions is refused.
     [Fact]
     public void Content_without_whole_sessions_is_refused()
     {

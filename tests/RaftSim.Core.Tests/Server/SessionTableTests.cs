@@ -11,7 +11,6 @@ public sealed class SessionTableTests
     private static readonly Duration _minute = Duration.Seconds(60);
     private readonly SessionTable _table = new();
 
-    // Goal: a command number is applied once. A repetition gets the original answer and its index.
     [Fact]
     public void A_repeated_number_is_answered_and_not_applied()
     {
@@ -24,7 +23,6 @@ public sealed class SessionTableTests
         Assert.Equal((ApplyOutcome.Repeated, new LogIndex(6), (byte)42), (again.Outcome, again.RepeatOf, again.Result.Span[0]));
     }
 
-    // Goal: numbers within the window can be applied in any order, each once.
     [Fact]
     public void Numbers_may_come_in_any_order()
     {
@@ -41,8 +39,6 @@ public sealed class SessionTableTests
         }
     }
 
-    // Goal: the table forgets a number once the caller has its answer, and never applies it afterwards, even if it
-    // never did before.
     [Fact]
     public void An_acknowledged_number_is_forgotten_and_never_applied_again()
     {
@@ -58,7 +54,6 @@ public sealed class SessionTableTests
         Assert.Single(_table.Capture()[0].Answers);
     }
 
-    // Goal: sessions are independent of each other, and a closed or unknown session is not open.
     [Fact]
     public void A_session_that_is_not_open_applies_nothing()
     {
@@ -77,8 +72,6 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Repeated, Propose(13, 6, number: 1)!.Value.Outcome);
     }
 
-    // Goal: a session is still open exactly one lifetime after its last use, and no longer after that. Every use
-    // counts, even a repetition.
     [Fact]
     public void A_session_expires_after_a_lifetime_without_use()
     {
@@ -94,7 +87,6 @@ public sealed class SessionTableTests
         Assert.Equal(0, _table.Count);
     }
 
-    // Goal: keeping a session alive also forgets the numbers that the caller has answers to, as a command does.
     [Fact]
     public void A_keepalive_discards_acknowledged_answers()
     {
@@ -106,7 +98,6 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Forgotten, Propose(8, 5, number: 1)!.Value.Outcome);
     }
 
-    // Goal: if the answers are too long in total, the oldest are forgotten first, and the newest always stays.
     [Fact]
     public void Answers_over_the_size_limit_are_forgotten_oldest_first()
     {
@@ -123,7 +114,7 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Repeated, Propose(21, 5, number: 4, oldest: 1)!.Value.Outcome);
     }
 
-    // Goal: forgetting an answer closes its own number only, also after a snapshot. An entry of version 0.1.0 closes the lower
+    // Forgetting an answer closes its own number only, also after a snapshot. An entry of version 0.1.0 closes the lower
     // ones, too, as it did when that version applied it.
     [Theory]
     [InlineData(false)]
@@ -143,13 +134,11 @@ public sealed class SessionTableTests
         Assert.Equal(isOfOlderVersion ? ApplyOutcome.Forgotten : null, Propose(11, 5, number: 1, oldest: 1)?.Outcome);
     }
 
-    // Goal: a command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
+    // A command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
     [Fact]
     public void An_entry_without_the_rule_forgets_gaps() =>
         Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).ForgetsGaps);
 
-    // Goal: the number of sessions is limited. No session is evicted for another, and there is room again once one has
-    // expired.
     [Fact]
     public void Too_many_sessions_are_refused()
     {
@@ -164,7 +153,6 @@ public sealed class SessionTableTests
         Assert.Equal(1, _table.Count);
     }
 
-    // Goal: the table agrees with an oracle that searches the whole history at every entry.
     [Fact]
     public void The_table_agrees_with_a_search_of_the_full_history() => Prop.ForAll(
         ArbMap.Default.ArbFor<byte[]>(),

@@ -7,7 +7,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>State machines that save and load their whole state.</summary>
 public sealed class SimpleStateMachineTests
 {
-    // Goal: what one state machine saves is the state of another one once it is committed, and not before.
     [Fact]
     public void A_saved_state_replaces_the_current_one_when_it_is_committed()
     {
@@ -26,7 +25,6 @@ public sealed class SimpleStateMachineTests
         Assert.Equal("a b late", from.Text);
     }
 
-    // Goal: a state that cannot be loaded is rejected, even if it was loaded in part, and the former state is there again.
     [Fact]
     public void A_state_that_cannot_be_loaded_changes_nothing()
     {
@@ -39,7 +37,7 @@ public sealed class SimpleStateMachineTests
         Assert.Equal("a b", machine.Text);
     }
 
-    // Goal: a server stops if its state machine cannot even load the state that it had before a rejected one, because
+    // A server stops if its state machine cannot even load the state that it had before a rejected one, because
     // its state is lost then.
     [Fact]
     public void A_lost_state_stops_the_server()
@@ -56,7 +54,6 @@ public sealed class SimpleStateMachineTests
         Assert.Contains("Words cannot load its own saved state: bad", failure.Message, StringComparison.Ordinal);
     }
 
-    // Goal: without its own Query, a state machine says that it answers none.
     [Fact]
     public void Queries_are_optional() => Assert.Equal(
         "the state machine did not answer: Words does not support queries",

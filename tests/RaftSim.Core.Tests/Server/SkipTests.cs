@@ -17,7 +17,6 @@ public sealed class SkipTests
         WallClockOrigin = default,
     };
 
-    // Goal: a value names one entry, and not the same index of another term, request or cluster.
     [Fact]
     public void A_value_names_one_entry()
     {
@@ -29,12 +28,11 @@ public sealed class SkipTests
         Assert.False((skip with { WakeAt = TimeSpan.Zero }).Names(_entry));
     }
 
-    // Goal: the check is stored in logs, so it never changes.
+    // The check is stored in logs, so it never changes.
     [Fact]
     public void The_check_is_stable() =>
         Assert.Equal(new Skip(new(57), Crc32C.Compute("57 3 11 4 "u8), null), Skip.Of(_entry, null));
 
-    // Goal: every value survives its text, the log and a snapshot.
     [Fact]
     public void Values_survive_text_and_wire()
     {
@@ -46,7 +44,6 @@ public sealed class SkipTests
         Assert.Equal(skips, SnapshotMap.Decode(SnapshotMap.Encode(manifest)).Skips);
     }
 
-    // Goal: a value that no error has named is refused with one line.
     [Theory]
     [InlineData("57")]
     [InlineData("true")]
@@ -61,16 +58,15 @@ public sealed class SkipTests
             options.Problems());
     }
 
-    // Goal: a copy of a skipped command of a session is refused too, even after a snapshot.
     [Fact]
     public void A_session_remembers_a_skipped_command()
     {
-        SessionMachine machine = new(new Thrower());
+        SessionMachine machine = new(Throwing());
         machine.Apply(_entry with { Index = new(1), Session = new(SessionVerb.Open, default, Duration.Seconds(1), default) });
         AppliedEntry first = _entry with { Session = new(SessionVerb.Propose, new(new(1), 1, 1), default, default) };
         Assert.Equal(ApplyOutcome.Skipped, machine.Apply(first with { Skips = [Skip.Of(first, null)] }).Outcome);
 
-        SessionMachine restored = new(new Thrower());
+        SessionMachine restored = new(Throwing());
         using ISnapshotSource source = machine.Capture()!;
         using ISnapshotSink sink = restored.BeginRestore();
         byte[] buffer = new byte[4_096];
@@ -83,7 +79,7 @@ public sealed class SkipTests
         Assert.Equal(ApplyOutcome.Skipped, restored.Apply(first with { Index = new(58) }).Outcome);
     }
 
-    // Goal: a server whose state includes a skipped command stops, whether it first gets that state or the skip.
+    // A server whose state includes a skipped command stops, whether it first gets that state or the skip.
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
@@ -113,12 +109,6 @@ public sealed class SkipTests
         public void Raised(in ServerEvent serverEvent) { }
     }
 
-    private sealed class Thrower : SimpleStateMachine
-    {
-        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => throw new InvalidOperationException();
-
-        protected override void Save(IBufferWriter<byte> state) { }
-
-        protected override void Load(ReadOnlyMemory<byte> state) { }
-    }
+    private static StubStateMachine Throwing() =>
+        new() { OnApply = static (_, _) => throw new InvalidOperationException(), SnapshotBytes = 0 };
 }

@@ -14,8 +14,6 @@ public sealed class SnapshotContentTests
         0, 1, ChunkBytes - 1, ChunkBytes, ChunkBytes + 1, (3 * ChunkBytes) - 1, 3 * ChunkBytes, (3 * ChunkBytes) + 1,
     ];
 
-    // Goal: state and manifest of any length are restored byte for byte. This includes every chunk boundary, and
-    // manifests that end inside the first chunk, at its end, and in later chunks.
     [Fact]
     public void A_captured_snapshot_is_restored()
     {
@@ -48,7 +46,6 @@ public sealed class SnapshotContentTests
         Assert.True(atTheEnd > 20, $"{atTheEnd} contents of whole chunks show little");
     }
 
-    // Goal: a snapshot that ends inside its manifest restores nothing.
     [Fact]
     public void A_truncated_manifest_is_not_accepted()
     {
@@ -61,7 +58,6 @@ public sealed class SnapshotContentTests
         }
     }
 
-    // Goal: an impossible length is reported as damage and allocates nothing.
     [Theory]
     [InlineData(-1)]
     [InlineData(int.MaxValue)]
@@ -76,7 +72,6 @@ public sealed class SnapshotContentTests
         Assert.Equal($"the snapshot's manifest cannot have {length} bytes", restore.Problem);
     }
 
-    // Goal: bytes that are not a manifest are reported as damage.
     [Fact]
     public void A_manifest_that_cannot_be_read_is_damage()
     {

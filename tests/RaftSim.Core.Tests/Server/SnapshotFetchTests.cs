@@ -9,8 +9,6 @@ public sealed class SnapshotFetchTests
     private static readonly ServerId _leader = new("leader");
     private static readonly LogPosition _last = new(new(50), new(3));
 
-    // Goal: chunks may arrive in any order, twice, late, damaged, from another snapshot, or not at all. The fetch still
-    // writes the snapshot in order, never requests more than the window, and repeats only requests for missing chunks.
     [Fact]
     public void The_chunks_are_written_in_order()
     {
@@ -28,7 +26,6 @@ public sealed class SnapshotFetchTests
         Assert.True(asked > chunks + (chunks / 5), $"{asked} requests for {chunks} chunks: hardly any was lost");
     }
 
-    // Goal: before the fetch knows anything about a snapshot, it requests one chunk, once.
     [Fact]
     public void The_first_chunk_is_requested_alone()
     {
@@ -40,7 +37,6 @@ public sealed class SnapshotFetchTests
         Assert.Null(fetch.Snapshot);
     }
 
-    // Goal: the window is measured in bytes, but always has room for one chunk.
     [Theory]
     [InlineData(64, 32)]
     [InlineData(32 << 10, 32)]
@@ -64,8 +60,6 @@ public sealed class SnapshotFetchTests
         Assert.Equal(wanted, asked);
     }
 
-    // Goal: a snapshot also arrives over a slow link, on which everything that was requested waits in one queue. Few chunks are
-    // sent twice.
     [Theory]
     [InlineData(10)]
     [InlineData(1_300)]
@@ -117,7 +111,6 @@ public sealed class SnapshotFetchTests
         }
     }
 
-    // Goal: the next chunk is written only after the one before is durable.
     [Fact]
     public void One_chunk_is_written_at_a_time()
     {
@@ -139,8 +132,6 @@ public sealed class SnapshotFetchTests
         Assert.False(fetch.TryNextToAsk(out _));
     }
 
-    // Goal: an answer that the snapshot no longer exists, or an invalid answer, ends the fetch, at the beginning or
-    // later.
     [Fact]
     public void An_invalid_chunk_ends_the_fetch()
     {

@@ -9,7 +9,6 @@ public sealed class StateCheckpointTests
     private static readonly SnapshotManifest _manifest = new(new(1), new byte[] { 9 }, null, default, default, default);
     private static readonly StateCheckpoint _third = new(new(1, 2), new(3, 4), new(new(3), new(5)), _manifest);
 
-    // Goal: a server that continues from a checkpoint has the same sessions and checksum as one that never stopped.
     [Fact]
     public void Sessions_and_checksum_continue_from_a_checkpoint()
     {
@@ -27,7 +26,6 @@ public sealed class StateCheckpointTests
         Assert.Equal(running.Checksums.Running, restarted.Checksums.Running);
     }
 
-    // Goal: a checkpoint lists a skip that its state has obeyed, even if that was agreed after the checkpoint was described.
     [Fact]
     public void A_checkpoint_lists_the_skips_of_its_state()
     {
@@ -40,7 +38,6 @@ public sealed class StateCheckpointTests
         Assert.Equal(skips, StateCheckpoint.TryDecode(stored.Checkpoint, out _, out _)!.Manifest.Skips);
     }
 
-    // Goal: every changed byte and every missing end is noticed.
     [Fact]
     public void Damage_is_found()
     {

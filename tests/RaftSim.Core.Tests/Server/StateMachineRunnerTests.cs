@@ -12,7 +12,7 @@ public sealed class StateMachineRunnerTests
 
     public StateMachineRunnerTests() => _runner = new StateMachineRunner(new SessionMachine(_machine));
 
-    // Goal: if a state machine throws while it applies an entry, its state is unknown. The engine must stop, and can
+    // If a state machine throws while it applies an entry, its state is unknown. The engine must stop, and can
     // report the index and the reason.
     [Fact]
     public void A_failed_command_is_fatal_and_names_its_index()
@@ -29,7 +29,6 @@ public sealed class StateMachineRunnerTests
         Assert.Same(_machine.Failure, failure.InnerException);
     }
 
-    // Goal: a failed query is answered with the reason, and leaves nothing in the next answer.
     [Fact]
     public void A_failed_query_only_returns_an_error()
     {
@@ -43,8 +42,6 @@ public sealed class StateMachineRunnerTests
         Assert.Equal("", answered.Error);
     }
 
-    // Goal: if a state machine throws in a step that has a result, the result reports the error, and the state does not
-    // change.
     [Theory]
     [InlineData("capture", SnapshotOpKind.Capture)]
     [InlineData("read", SnapshotOpKind.Read)]
@@ -65,7 +62,7 @@ public sealed class StateMachineRunnerTests
         Assert.Equal(0, _machine.InUse);
     }
 
-    // Goal: a step without a result cannot report an error, so a state machine that fails there stops its server.
+    // A step without a result cannot report an error, so a state machine that fails there stops its server.
     [Theory]
     [InlineData(SnapshotOpKind.Release)]
     [InlineData(SnapshotOpKind.AbandonRestore)]
@@ -82,7 +79,7 @@ public sealed class StateMachineRunnerTests
         Assert.Equal(0, _machine.InUse);
     }
 
-    // Goal: an exception that a state machine throws as a signal to its caller is not a failure in any step. The
+    // An exception that a state machine throws as a signal to its caller is not a failure in any step. The
     // simulator's checkers rely on this.
     [Theory]
     [InlineData("apply")]
@@ -114,7 +111,7 @@ public sealed class StateMachineRunnerTests
         _machine.FailsIn = null;
     }
 
-    // Goal: a state machine without snapshots reports this, so that it is not asked again.
+    // A state machine without snapshots reports this, so that it is not asked again.
     [Fact]
     public void Missing_snapshot_support_is_distinguished_from_a_failure()
     {
@@ -125,8 +122,6 @@ public sealed class StateMachineRunnerTests
             _runner.CarryOut(new SnapshotOp(1, SnapshotOpKind.Capture)));
     }
 
-    // Goal: releasing an older snapshot does not affect the present one, and a late read of the older one returns
-    // nothing.
     [Fact]
     public void An_older_snapshot_does_not_disturb_the_present_one()
     {
@@ -142,7 +137,6 @@ public sealed class StateMachineRunnerTests
         Assert.Equal(0, _machine.InUse);
     }
 
-    // Goal: an engine that restores without beginning first gets an error that does not blame the state machine.
     [Theory]
     [InlineData(SnapshotOpKind.Restore)]
     [InlineData(SnapshotOpKind.CommitRestore)]
@@ -154,7 +148,7 @@ public sealed class StateMachineRunnerTests
         Assert.Throws<InvariantException>(() => _runner.CarryOut(new SnapshotOp(1, kind)));
     }
 
-    // Goal: with chunks of any size, a snapshot restores the state at its capture. Only the last chunk is short,
+    // With chunks of any size, a snapshot restores the state at its capture. Only the last chunk is short,
     // because its length marks it as the last.
     [Fact]
     public void A_snapshot_restores_the_captured_state_in_chunks_of_any_size()
@@ -195,7 +189,7 @@ public sealed class StateMachineRunnerTests
         }
     }
 
-    // Goal: in any order of steps, with and without failures, only a commit changes the state, and to exactly what was
+    // In any order of steps, with and without failures, only a commit changes the state, and to exactly what was
     // written since the restore began. Everything that the state machine handed out is disposed exactly once.
     [Fact]
     public void Any_order_of_steps_matches_a_simple_model()

@@ -9,7 +9,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests the base class for typed state machines, with JSON and with another serializer.</summary>
 public sealed partial class TypedStateMachineTests
 {
-    // Goal: whatever the types do not declare is refused, with a reason that names it.
     [Theory]
     [InlineData("", "JSON")]
     [InlineData("{\"$type\":\"put\",", "end of data")]
@@ -37,7 +36,6 @@ public sealed partial class TypedStateMachineTests
         Assert.ThrowsAny<Exception>(() => new Stock().ValidateCommand(Encoding.UTF8.GetBytes(command))).Message,
         StringComparison.Ordinal);
 
-    // Goal: optional members may be missing, and members may come in any order.
     [Theory]
     [InlineData("""{"$type":"put","Key":"a","Count":2}""")]
     [InlineData("""{"Count":2,"Note":null,"Day":1,"Key":"a","$type":"put"}""")]
@@ -53,7 +51,6 @@ public sealed partial class TypedStateMachineTests
         Assert.Contains("must not be null", Ask(stock, "null"), StringComparison.Ordinal);
     }
 
-    // Goal: a context that leaves out default values can read its own commands.
     [Fact]
     public void Members_that_a_context_omits_may_be_missing()
     {
@@ -62,12 +59,10 @@ public sealed partial class TypedStateMachineTests
         new Stock(Terse.Default).ValidateCommand(command);
     }
 
-    // Goal: a type that the context lacks is named when the state machine is created, not when a server needs it.
     [Fact]
     public void A_missing_type_is_named_at_once() =>
         Assert.Contains("Int64", Assert.Throws<ArgumentException>(() => new Sum(Json.Default)).Message, StringComparison.Ordinal);
 
-    // Goal: another serializer carries commands, answers and the state, and its exceptions refuse commands.
     [Fact]
     public void Another_serializer_does_the_same()
     {
@@ -77,7 +72,6 @@ public sealed partial class TypedStateMachineTests
         Assert.Equal("42", Apply(Copy(sum, new Sum(new Digits())), "2"));
     }
 
-    // Goal: a typed query can be finished after later commands, and is answered from the state in which it began.
     [Fact]
     public void A_typed_query_runs_beside_commands()
     {

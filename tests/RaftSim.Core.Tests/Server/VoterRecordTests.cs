@@ -17,7 +17,6 @@ public sealed class VoterRecordTests
 
     private int Recorded => _configuration.Upgrade.Voters;
 
-    // Goal: a voter that leaves counts again when it returns, and one that has failed counts until an operator gives it up.
     [Fact]
     public void A_voter_that_returns_counts_again()
     {
@@ -36,7 +35,6 @@ public sealed class VoterRecordTests
         Assert.Equal(3, Recorded);
     }
 
-    // Goal: to give up a server that has been replaced, or that never voted, changes nothing while a voter reboots.
     [Fact]
     public void Only_missed_voters_can_be_abandoned()
     {
@@ -54,7 +52,6 @@ public sealed class VoterRecordTests
         Assert.Empty(_configuration.GivenUp);
     }
 
-    // Goal: a server that leaves when another one is there to take its place is replaced, and so is one that is replaced later.
     [Fact]
     public void A_replaced_voter_does_not_count_again()
     {
@@ -70,7 +67,6 @@ public sealed class VoterRecordTests
         Assert.Equal(0, Recorded);
     }
 
-    // Goal: a voter that an operator has removed still counts on its return if only another former voter has returned before.
     [Fact]
     public void A_former_voter_takes_only_its_own_place()
     {
@@ -83,7 +79,6 @@ public sealed class VoterRecordTests
         Assert.Equal(3, Recorded);
     }
 
-    // Goal: a read replica that voted at first is not missed when it loses its vote, or fails.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -120,7 +115,6 @@ public sealed class VoterRecordTests
         }
     }
 
-    // Goal: a voter that returns as a read replica is not missed, whether it failed or left.
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 2)]
@@ -134,7 +128,6 @@ public sealed class VoterRecordTests
         Assert.Equal(0, Recorded);
     }
 
-    // Goal: if another server has taken the place of a voter, its return as a read replica changes nothing.
     [Fact]
     public void A_replaced_voter_that_returns_as_a_replica_changes_nothing()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests states whose sources write only whole items.</summary>
 public sealed class WholeReadsTests
 {
-    // Goal: a snapshot has the whole state, whatever is left of a chunk when the next item comes.
     [Theory]
     [InlineData(1)]
     [InlineData(7)]

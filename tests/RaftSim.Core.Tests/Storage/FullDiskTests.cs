@@ -11,8 +11,6 @@ public sealed class FullDiskTests
     private Func<DiskOp, bool> _isRefused = _ => false;
     private ulong _sequence;
 
-    // Goal: batches that fit into preallocated space become durable. The others wait until there is space again, with
-    // one `Full` event for each attempt, and a restart loses nothing.
     [Theory]
     [InlineData(DiskOpKind.Preallocate)]
     [InlineData(DiskOpKind.Create)]
@@ -44,7 +42,7 @@ public sealed class FullDiskTests
         Assert.Equal((int)_sequence, StoredLogs.Start(_memory).State!.Entries.Count);
     }
 
-    // Goal: a retry during the start of a segment does not fill a file that is no longer written to. That file would be
+    // A retry during the start of a segment does not fill a file that is no longer written to. That file would be
     // treated as the new one, claim a length that it never had, and be refused at the next start.
     [Fact]
     public void A_retry_while_a_segment_begins_does_no_harm()
@@ -84,7 +82,6 @@ public sealed class FullDiskTests
         Assert.Equal((int)_sequence, state!.Entries.Count);
     }
 
-    // Goal: a segment that waits for space continues as soon as another operation shows that there is some.
     [Fact]
     public void A_segment_that_waits_continues_when_another_file_finds_space()
     {
@@ -109,7 +106,7 @@ public sealed class FullDiskTests
         Assert.Equal((int)_sequence, StoredLogs.Start(_memory).State!.Entries.Count);
     }
 
-    // Goal: each step of zeros costs a sync, so large batches do not need one each.
+    // Each step of zeros costs a sync, so large batches do not need one each.
     [Fact]
     public void Large_batches_get_their_space_in_large_steps()
     {
@@ -130,7 +127,6 @@ public sealed class FullDiskTests
         Assert.Contains(new(WriteAheadLogEventKind.Durable, _sequence), Events());
     }
 
-    // Goal: a disk without room for a large step is still used as far as small ones fit.
     [Fact]
     public void A_large_step_that_is_refused_is_followed_by_a_small_one()
     {

@@ -13,7 +13,6 @@ public sealed class LogFuzzTests
         new(1, new ClusterId(7, 8), new HardState(new(2), StoredLogs.S1), null, StoredLogs.Entries(1, 2, "a", "b", "c")),
         new(2, null, null, new LogIndex(3), StoredLogs.Entries(3, 2, "d")));
 
-    // Goal: no count, length or index in a segment throws or reserves memory.
     [Fact]
     public void Any_segment_gives_a_log_or_a_one_line_error()
     {
@@ -22,7 +21,7 @@ public sealed class LogFuzzTests
             .Bytes([segment], static bytes => Read((_segment, Sealed(bytes))));
     }
 
-    // Goal: the same for a snapshot. Its head can ask for one buffer of the largest chunk.
+    // The same for a snapshot. Its head can ask for one buffer of the largest chunk.
     [Fact]
     public void Any_snapshot_file_gives_a_log_or_a_one_line_error()
     {

@@ -18,7 +18,6 @@ public sealed class LogPagingTests
 
     private LogIndex Last => _start + (ulong)_model.Count;
 
-    // Goal: after appends, truncations, restarts and releases, pages hold exactly the log, before and after it is opened again.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -42,7 +41,7 @@ public sealed class LogPagingTests
         Assert.InRange(unloaded, 1, 30);
     }
 
-    // Goal: a frame of an earlier release may be much larger than a page, and is then read in several pages.
+    // A frame of an earlier release may be much larger than a page, and is then read in several pages.
     [Fact]
     public void A_large_frame_is_read_in_pages()
     {
@@ -50,7 +49,6 @@ public sealed class LogPagingTests
         RequireModel();
     }
 
-    // Goal: whichever byte of a frame is damaged after the start, the log fails and returns no entry.
     [Fact]
     public void A_damaged_frame_fails_the_log()
     {

@@ -9,7 +9,6 @@ public sealed class LogReaderTests
     private const string Second = "log-0000000000000002.seg";
     private const string Third = "log-0000000000000003.seg";
 
-    // Goal: the reader reports identity, state, segments and frames as they were written.
     [Fact]
     public void A_log_is_read_as_it_was_written()
     {
@@ -30,7 +29,7 @@ public sealed class LogReaderTests
         Assert.Equal(StoredLogs.Render(StoredLogs.Start(disk).State!), StoredLogs.Render(reading.State));
     }
 
-    // Goal: tools that rewrite a folder see every entry of a log that does not fit into memory, and none that was cut.
+    // Tools that rewrite a folder see every entry of a log that does not fit into memory, and none that was cut.
     [Fact]
     public void A_long_log_shows_the_entries_that_have_stayed()
     {
@@ -48,7 +47,7 @@ public sealed class LogReaderTests
         Assert.Equal([1, 1, 1, 20_000], lengths);
     }
 
-    // Goal: a start writes the mark that a crash has lost. Without it, later damage to the last batch would pass for a
+    // A start writes the mark that a crash has lost. Without it, later damage to the last batch would pass for a
     // torn write, and acknowledged entries would be dropped.
     [Fact]
     public void A_start_records_that_the_last_batch_is_synced()
@@ -66,7 +65,6 @@ public sealed class LogReaderTests
         Assert.NotNull(StoredLogs.Read(disk).Damage);
     }
 
-    // Goal: an empty folder is not an error and contains no log.
     [Fact]
     public void An_empty_folder_holds_no_log()
     {
@@ -77,7 +75,6 @@ public sealed class LogReaderTests
         Assert.Empty(reading.Segments);
     }
 
-    // Goal: an entry is located in the frame that holds it now, not in one from which it was cut, nor in a mark.
     [Fact]
     public void An_entry_is_found_in_its_frame()
     {
@@ -92,7 +89,6 @@ public sealed class LogReaderTests
         Assert.Equal(Third, reading.DamageAt(new(10), "x").File.Name);
     }
 
-    // Goal: the reader reports a file that a crash left unfinished.
     [Fact]
     public void An_unfinished_segment_is_reported()
     {
@@ -102,7 +98,7 @@ public sealed class LogReaderTests
         Assert.Equal("log-0000000000000004.seg.tmp", Assert.Single(StoredLogs.Read(disk).Unfinished).Name);
     }
 
-    // Goal: the rest of a write that was never reported as durable is not damage. The reader reports it, and a server
+    // The rest of a write that was never reported as durable is not damage. The reader reports it, and a server
     // drops it.
     [Fact]
     public void A_torn_tail_is_not_damage()
@@ -122,7 +118,6 @@ public sealed class LogReaderTests
         Assert.Equal(StoredLogs.Render(StoredLogs.Start(disk).State!), StoredLogs.Render(reading.State));
     }
 
-    // Goal: the reader refuses a log with a missing segment, at any place, with the same message as the server.
     [Theory]
     [InlineData(Second, Second + ", offset 0: the segment is missing, but there is " + Third)]
     [InlineData(Third, Third + ", offset 0: the segment is missing, but " + Second + " says it exists")]
@@ -135,7 +130,6 @@ public sealed class LogReaderTests
         Assert.Equal(text, StoredLogs.Start(disk).Refusal);
     }
 
-    // Goal: a log without its beginning is refused, unless a snapshot covers the missing entries.
     [Fact]
     public void A_missing_beginning_is_damage()
     {
@@ -148,7 +142,6 @@ public sealed class LogReaderTests
         Assert.Equal(new LogPosition(new(6), new(2)), StoredLogs.Start(disk).State!.LogStart);
     }
 
-    // Goal: a truncated header and a header of a later format are refused.
     [Fact]
     public void A_bad_header_is_damage()
     {
@@ -164,7 +157,6 @@ public sealed class LogReaderTests
             StoredLogs.Read(disk).Damage.ToString());
     }
 
-    // Goal: a disk failure is reported with the file and the operation that failed.
     [Fact]
     public void A_failing_disk_is_reported()
     {
@@ -175,8 +167,6 @@ public sealed class LogReaderTests
         Assert.Equal("List failed: Failed: no such device", reader.Result!.Damage!.Value.Rule);
     }
 
-    // Goal: after any single bit flip, reader and server agree: both refuse with the same message, or both recover the
-    // same state.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

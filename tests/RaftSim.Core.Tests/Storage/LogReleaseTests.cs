@@ -11,8 +11,6 @@ public sealed class LogReleaseTests
     private readonly RecordingDisk _disk = new();
     private ulong _sequence;
 
-    // Goal: a release deletes exactly the segments without an entry after the index, oldest first, and makes each
-    // deletion durable before the next.
     [Fact]
     public void Segments_that_a_snapshot_covers_are_deleted_one_at_a_time()
     {
@@ -48,7 +46,7 @@ public sealed class LogReleaseTests
         }
     }
 
-    // Goal: a failed deletion leaves no gap before the remaining segments, so the folder can still be read.
+    // A failed deletion leaves no gap before the remaining segments, so the folder can still be read.
     [Fact]
     public void A_deletion_that_fails_leaves_no_gap()
     {
@@ -64,8 +62,6 @@ public sealed class LogReleaseTests
         Assert.Equal(12UL, Indexes(Recovered())[^1]);
     }
 
-    // Goal: a released log recovers the entries after its start, and cluster, term and vote, although their frames are
-    // deleted.
     [Fact]
     public void The_rest_of_a_released_log_is_recovered()
     {
@@ -81,7 +77,6 @@ public sealed class LogReleaseTests
         Assert.All(state.Entries, entry => Assert.Equal(Letter(entry.Index.Value), (char)entry.Payload.Span[0]));
     }
 
-    // Goal: a released log accepts more entries, in the same process and after a restart, and can be released again.
     [Fact]
     public void A_released_log_accepts_appends()
     {
@@ -99,7 +94,6 @@ public sealed class LogReleaseTests
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
     }
 
-    // Goal: a release beyond the end of the log, or a repeated one, keeps the segment that is being written.
     [Fact]
     public void The_segment_written_to_is_never_released()
     {
@@ -115,7 +109,6 @@ public sealed class LogReleaseTests
         Assert.Equal(13UL, Indexes(Recovered())[^1]);
     }
 
-    // Goal: a log restarted after a fetched snapshot holds the entries that follow it, and keeps term and vote.
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
@@ -136,7 +129,6 @@ public sealed class LogReleaseTests
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
     }
 
-    // Goal: entries in the same batch as the restart are recovered, too.
     [Fact]
     public void A_restart_may_bring_entries()
     {
@@ -153,7 +145,7 @@ public sealed class LogReleaseTests
         Assert.Equal([101UL, 102], Indexes(state));
     }
 
-    // Goal: a later segment can cut entries from before its own beginning. Once the earlier segments are deleted, the
+    // A later segment can cut entries from before its own beginning. Once the earlier segments are deleted, the
     // log starts with the entry that replaced the first one cut.
     [Fact]
     public void A_truncation_before_the_remaining_entries_is_recovered()
@@ -176,7 +168,7 @@ public sealed class LogReleaseTests
         Assert.Equal(new HardState(new(3), default), state.HardState);
     }
 
-    // Goal: a segment can end with a cut that no new entries follow. A snapshot that covers only what is left does not
+    // A segment can end with a cut that no new entries follow. A snapshot that covers only what is left does not
     // release that segment: the term at the start would be lost, and with it the entry after it.
     [Theory]
     [InlineData(3)]
@@ -200,7 +192,6 @@ public sealed class LogReleaseTests
         Assert.Equal(12UL, Indexes(state)[^1]);
     }
 
-    // Goal: a log that ends with a cut below its start, without later entries, can be recovered.
     [Fact]
     public void A_truncation_below_the_start_with_no_later_entries_is_recovered()
     {
@@ -221,7 +212,7 @@ public sealed class LogReleaseTests
         Assert.Equal([6UL], Indexes(Recovered()));
     }
 
-    // Goal: server and reader refuse a snapshot without a log, because this server's term and vote are lost.
+    // Server and reader refuse a snapshot without a log, because this server's term and vote are lost.
     [Fact]
     public void A_snapshot_without_a_log_is_refused()
     {
@@ -234,7 +225,6 @@ public sealed class LogReleaseTests
         Assert.Equal(text, StoredLogs.Read(rig.Disk).Damage.ToString());
     }
 
-    // Goal: a segment missing after the released ones is still refused.
     [Fact]
     public void A_gap_after_the_start_is_refused()
     {

@@ -11,8 +11,6 @@ public sealed class SnapshotFaultTests
     private static readonly StoredSnapshot Of5 = SnapshotRig.Snapshot(5);
     private static readonly StoredSnapshot Of9 = SnapshotRig.Snapshot(9);
 
-    // Goal: a full disk, at any operation and for any number of them, ends the attempt with one event. The current
-    // snapshot stays, and a later attempt works.
     [Fact]
     public void A_full_disk_ends_the_attempt_and_nothing_else()
     {
@@ -29,7 +27,6 @@ public sealed class SnapshotFaultTests
         Assert.Equal(7 * 3, attempts);
     }
 
-    // Goal: operations still pending from an attempt that a full disk ended do not fail the server or the next attempt.
     [Fact]
     public void A_full_disk_does_not_affect_the_next_attempt()
     {
@@ -48,7 +45,6 @@ public sealed class SnapshotFaultTests
         rig.Holds(Of9);
     }
 
-    // Goal: a file that vanishes while it is written is a failure, and the snapshot is never reported as finished.
     [Theory]
     [InlineData(DiskOpKind.Write)]
     [InlineData(DiskOpKind.Sync)]
@@ -65,7 +61,6 @@ public sealed class SnapshotFaultTests
         Assert.Null(rig.Store.Current);
     }
 
-    // Goal: any other failure is reported once, with the file and the operation, and is final.
     [Fact]
     public void Any_other_failure_is_reported_once()
     {
@@ -100,7 +95,6 @@ public sealed class SnapshotFaultTests
         }
     }
 
-    // Goal: reading a chunk with a flipped bit reports the file and the offset; the other chunks can still be read.
     [Fact]
     public void A_flipped_bit_is_damage_with_file_and_offset()
     {
@@ -130,7 +124,6 @@ public sealed class SnapshotFaultTests
         }
     }
 
-    // Goal: a file that ends inside a chunk, or between two, is reported as damaged at that chunk.
     [Fact]
     public void A_file_cut_short_is_damage()
     {
@@ -147,8 +140,6 @@ public sealed class SnapshotFaultTests
         }
     }
 
-    // Goal: the store refuses a snapshot of another server or disk, and one that does not match its file name, and says
-    // why.
     [Fact]
     public void A_snapshot_that_does_not_belong_to_the_log_is_refused()
     {
@@ -167,7 +158,6 @@ public sealed class SnapshotFaultTests
             SnapshotRig.Refusal(renamed));
     }
 
-    // Goal: a header of a later version, of another kind of file, or a truncated one is refused with a reason.
     [Fact]
     public void A_header_that_cannot_be_read_is_refused()
     {
@@ -189,7 +179,6 @@ public sealed class SnapshotFaultTests
         }
     }
 
-    // Goal: a snapshot with any bit of its header flipped is refused.
     [Fact]
     public void A_flipped_bit_in_the_header_is_refused()
     {

@@ -12,7 +12,6 @@ public sealed class SnapshotReadingTests
     private static readonly StoredSnapshot _snapshot = SnapshotRig.Snapshot(6);
     private static readonly byte[] _manifest = [.. Enumerable.Range(0, 100).Select(i => (byte)i)];
 
-    // Goal: the reader reads every chunk and reports the snapshot as it was written, and the log may begin after it.
     [Fact]
     public void A_snapshot_is_read_as_it_was_written()
     {
@@ -30,7 +29,6 @@ public sealed class SnapshotReadingTests
         Assert.Equal(4, reading.State.Entries.Count);
     }
 
-    // Goal: a log that begins after the end of the snapshot has a gap, and that is damage.
     [Fact]
     public void A_hole_between_snapshot_and_log_is_damage()
     {
@@ -42,7 +40,6 @@ public sealed class SnapshotReadingTests
             StoredLogs.Read(disk).Damage.ToString());
     }
 
-    // Goal: for a bit flip anywhere in the snapshot, the reader reports the place, in the same words as the server.
     [Fact]
     public void A_flipped_bit_is_damage_as_a_store_finds_it()
     {
@@ -60,7 +57,6 @@ public sealed class SnapshotReadingTests
         }
     }
 
-    // Goal: of two snapshots the reader reads the one that a server would use, and only lists an unfinished one.
     [Fact]
     public void The_newest_snapshot_is_read()
     {

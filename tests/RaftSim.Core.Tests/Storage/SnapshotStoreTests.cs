@@ -11,7 +11,6 @@ public sealed class SnapshotStoreTests
     private static readonly StoredSnapshot Of5 = SnapshotRig.Snapshot(5);
     private static readonly StoredSnapshot Of9 = SnapshotRig.Snapshot(9);
 
-    // Goal: a snapshot reads back as it was written, chunk by chunk, in the same process and after a restart.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -30,7 +29,6 @@ public sealed class SnapshotStoreTests
         Assert.False(again.Store.IsWriting);
     }
 
-    // Goal: the file is synced before it gets its final name, and the snapshot counts only once that name is durable.
     [Fact]
     public void The_file_is_synced_before_its_name_and_the_name_before_the_end()
     {
@@ -46,7 +44,7 @@ public sealed class SnapshotStoreTests
             rig.Operations.Select(operation => operation.Kind));
     }
 
-    // Goal: a large snapshot is synced while it grows, so that no sync of the log waits for all of it.
+    // A large snapshot is synced while it grows, so that no sync of the log waits for all of it.
     [Fact]
     public void A_large_snapshot_is_synced_in_steps()
     {
@@ -64,7 +62,6 @@ public sealed class SnapshotStoreTests
         Assert.Equal(2, rig.Operations.Count(operation => operation.Kind == DiskOpKind.Sync));
     }
 
-    // Goal: a second snapshot replaces the first, whose file is deleted only after the second's name is durable.
     [Fact]
     public void A_second_snapshot_takes_the_place_of_the_first()
     {
@@ -81,7 +78,6 @@ public sealed class SnapshotStoreTests
         Assert.Equal(DiskOpKind.SyncDirectory, rig.Operations[deleted + 1].Kind);
     }
 
-    // Goal: the first snapshot stays readable until the second is completely written.
     [Fact]
     public void The_first_snapshot_is_read_while_the_second_is_written()
     {
@@ -95,7 +91,6 @@ public sealed class SnapshotStoreTests
         Assert.True(rig.Store.IsWriting);
     }
 
-    // Goal: a snapshot abandoned at any point before its end leaves no file and reports no event.
     [Fact]
     public void An_abandoned_snapshot_leaves_nothing()
     {
@@ -130,8 +125,6 @@ public sealed class SnapshotStoreTests
         }
     }
 
-    // Goal: beginning another snapshot abandons the unfinished one, and late completions of the old one do not count
-    // for the new one.
     [Fact]
     public void Another_snapshot_takes_over_from_one_in_progress()
     {
@@ -146,7 +139,7 @@ public sealed class SnapshotStoreTests
         Assert.Equal([FileOf9], rig.Files);
     }
 
-    // Goal: a snapshot abandoned during its rename can be fetched again under the same name. The store once treated the
+    // A snapshot abandoned during its rename can be fetched again under the same name. The store once treated the
     // new file as an old one and deleted the only snapshot.
     [Fact]
     public void A_snapshot_abandoned_during_its_rename_can_be_written_again()
@@ -174,8 +167,6 @@ public sealed class SnapshotStoreTests
         }
     }
 
-    // Goal: the file of a snapshot abandoned during its rename is deleted when the next snapshot is complete, even if
-    // that one covers less.
     [Fact]
     public void A_snapshot_abandoned_during_its_rename_is_deleted_with_the_next_one()
     {
@@ -195,8 +186,6 @@ public sealed class SnapshotStoreTests
         Assert.Equal([FileOf5], rig.Files);
     }
 
-    // Goal: if a crash leaves two complete snapshots, the newest counts. The other is deleted once the newest has
-    // proved good.
     [Fact]
     public void The_newer_of_two_complete_snapshots_is_used()
     {
@@ -213,7 +202,6 @@ public sealed class SnapshotStoreTests
         Assert.Empty(rig.Operations);
     }
 
-    // Goal: of two snapshots that end at the same index, the one of the later term counts.
     [Fact]
     public void At_the_same_index_the_snapshot_of_the_later_term_is_used()
     {
@@ -227,7 +215,6 @@ public sealed class SnapshotStoreTests
         SnapshotRig.Opened(rig.Disk).Holds(SnapshotRig.Snapshot(5, 2, 0x100));
     }
 
-    // Goal: opening the store deletes the snapshots that a crash left unfinished, and no other file.
     [Fact]
     public void Unfinished_files_are_deleted_at_opening()
     {
@@ -248,7 +235,6 @@ public sealed class SnapshotStoreTests
         rig.Holds(Of5);
     }
 
-    // Goal: the store never writes a chunk of another snapshot, with the wrong number, or of the wrong length.
     [Fact]
     public void Only_a_good_chunk_is_written()
     {
@@ -265,7 +251,6 @@ public sealed class SnapshotStoreTests
         Assert.Equal([new(SnapshotStoreEventKind.Finished)], rig.Run());
     }
 
-    // Goal: reading without a snapshot fails immediately with a clear message.
     [Fact]
     public void Nothing_is_read_without_a_snapshot()
     {

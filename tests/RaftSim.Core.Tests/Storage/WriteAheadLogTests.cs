@@ -9,7 +9,7 @@ public sealed class WriteAheadLogTests
 
     private readonly MemoryDisk _disk = new();
 
-    // Goal: everything that a batch can hold is recovered unchanged (dissertation figure 3.1, persistent state).
+    // Everything that a batch can hold is recovered unchanged (dissertation figure 3.1, persistent state).
     [Fact]
     public void Batches_are_recovered_after_reopening()
     {
@@ -28,7 +28,6 @@ public sealed class WriteAheadLogTests
         Assert.Equal([1UL, 2, 3, 4], state.Entries.Select(entry => entry.Index.Value));
     }
 
-    // Goal: an empty folder gets the new identity, and a folder with a log keeps its own.
     [Fact]
     public void Identity_is_kept()
     {
@@ -39,8 +38,6 @@ public sealed class WriteAheadLogTests
         Assert.Equal((S1, D1), (second.Id, second.Disk));
     }
 
-    // Goal: an id requested by the operator is stored in an empty folder, and must match the id of a folder that has
-    // one.
     [Fact]
     public void Requested_id_must_be_the_stored_one()
     {
@@ -53,7 +50,7 @@ public sealed class WriteAheadLogTests
             Refusal(asked with { RequestedId = new("other") }));
     }
 
-    // Goal: all batches that arrive during a write share the next write and sync (group commit).
+    // All batches that arrive during a write share the next write and sync (group commit).
     [Fact]
     public void Batches_accumulate_during_a_write()
     {
@@ -75,7 +72,6 @@ public sealed class WriteAheadLogTests
         Assert.Equal(2, disk.Count(DiskOpKind.Sync));
     }
 
-    // Goal: a log continues over many segments, even with batches larger than a segment.
     [Fact]
     public void Log_spans_segments()
     {
@@ -95,7 +91,6 @@ public sealed class WriteAheadLogTests
             entry.Index.Value % 20 == 0 ? 150_000 : (int)entry.Index.Value * 100, entry.Payload.Length));
     }
 
-    // Goal: a log entry of an unknown kind is refused with its index, and is never skipped.
     [Fact]
     public void Unknown_kind_of_entry_is_refused_with_its_index()
     {

@@ -7,18 +7,16 @@ namespace RaftSim.Core.Tests.Tidy;
 /// </summary>
 public sealed class LayeringTests
 {
-    // Goal: the engines never use each other.
+    // The engines never use each other.
     [Fact]
     public void Folders_of_Core_use_only_what_they_may() => AssertNone(
         SourceTree.Files("src/RaftSim.Core").SelectMany(file => LayeringRules.StrayUses(file, SourceTree.Lines(file))));
 
-    // Goal: every folder of Core has a rule.
     [Fact]
     public void Every_folder_of_Core_is_known() => Assert.All(
         SourceTree.Files("src/RaftSim.Core").Select(LayeringRules.FolderOf),
         folder => Assert.Contains(folder, LayeringRules.Folders));
 
-    // Goal: the rule finds every way to refer to another folder, and nothing that only looks like it.
     [Theory]
     [InlineData("Storage", "using RaftSim.Raft;", true)]
     [InlineData("Storage", "using static RaftSim.Raft.Quorum;", true)]
@@ -42,7 +40,7 @@ public sealed class LayeringTests
         Assert.Equal(isBad ? [$"{file}:1: {line}"] : [], LayeringRules.StrayUses(file, [line]));
     }
 
-    // Goal: code that decides does not depend on code that waits, and the simulator never uses the shells.
+    // Code that decides does not depend on code that waits, and the simulator never uses the shells.
     [Fact]
     public void Projects_reference_only_what_they_may() => AssertNone(SourceTree.Find("*.csproj", "src")
         .SelectMany(file => LayeringRules.StrayReferences(
@@ -50,7 +48,6 @@ public sealed class LayeringTests
             Load(file).Descendants("ProjectReference").Select(reference =>
                 Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/'))))));
 
-    // Goal: the rule finds a reference that is not allowed and a project without a rule.
     [Theory]
     [InlineData("RaftSim.Simulation", "RaftSim.Core", "")]
     [InlineData("RaftSim.Simulation", "RaftSim.Runtime", "RaftSim.Simulation -> RaftSim.Runtime")]
@@ -59,7 +56,6 @@ public sealed class LayeringTests
     public void A_stray_reference_is_detected(string project, string reference, string found) =>
         Assert.Equal(found, string.Join('\n', LayeringRules.StrayReferences(project, [reference])));
 
-    // Goal: Core depends on one package only, the one for the wire format.
     [Fact]
     public void Core_ships_with_one_package() => Assert.Equal(
         ["Google.Protobuf"],
@@ -67,7 +63,7 @@ public sealed class LayeringTests
             .Where(package => package.Attribute("PrivateAssets") is null)
             .Select(package => package.Attribute("Include")!.Value));
 
-    // Goal: every project of src has a list of banned symbols, because the analyzer reports nothing without one.
+    // Every project of src has a list of banned symbols, because the analyzer reports nothing without one.
     [Fact]
     public void Every_project_has_its_list_of_banned_symbols() => Assert.All(
         SourceTree.Find("*.csproj", "src"),
@@ -80,7 +76,7 @@ public sealed class LayeringTests
             Assert.Equal("BannedSymbols.txt", name);
         });
 
-    // Goal: code that decides fails on an overflow instead of continuing with a wrong number.
+    // Code that decides fails on an overflow instead of continuing with a wrong number.
     [Theory]
     [InlineData("RaftSim.Core")]
     [InlineData("RaftSim.Simulation")]

@@ -10,16 +10,13 @@ public sealed class ServerPartsTests
     private const int FieldsMax = 60;
     private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    // Goal: no part holds the facade, and no part holds one that holds it.
     [Fact]
     public void Parts_of_a_server_form_no_cycle() => Assert.Empty(CycleFrom(typeof(ServerNode), []));
 
-    // Goal: the rule finds a cycle over several classes, also through a list.
     [Fact]
     public void A_cycle_is_found() =>
         Assert.Equal([nameof(Outer), nameof(Inner), nameof(Outer)], CycleFrom(typeof(Outer), []));
 
-    // Goal: the facade has no state of its own that changes, and no part calls back into it.
     [Fact]
     public void The_facade_only_holds_its_parts()
     {
@@ -27,11 +24,9 @@ public sealed class ServerPartsTests
         Assert.Equal(["ServerNode.cs"], FilesWith("ServerNode"));
     }
 
-    // Goal: one file says when a leader removes a server.
     [Fact]
     public void Only_one_file_removes_servers() => Assert.Equal(["Removals.cs"], FilesWith("(ConfigurationChangeKind.Remove,"));
 
-    // Goal: no class grows without bounds, over however many files.
     [Fact]
     public void Classes_have_at_most_60_fields() => Assert.DoesNotContain(
         SignatureRules.HandWritten(typeof(ServerNode).Assembly).Concat(SignatureRules.HandWritten(typeof(SimWorld).Assembly)),

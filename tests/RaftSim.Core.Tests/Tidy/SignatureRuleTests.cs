@@ -3,7 +3,6 @@ namespace RaftSim.Core.Tests.Tidy;
 /// <summary>Proves with small bad types that every rule about compiled types can fail.</summary>
 public sealed class SignatureRuleTests
 {
-    // Goal: the rule examines fields, parameters, return types, loops and the variables that lambdas capture.
     [Fact]
     public void Nondeterministic_code_is_detected()
     {
@@ -23,13 +22,12 @@ public sealed class SignatureRuleTests
             found.Where(line => !line.StartsWith("CS$", StringComparison.Ordinal)).Distinct().Order(StringComparer.Ordinal));
     }
 
-    // Goal: where files are allowed, so that traces can be written, the rule accepts them.
+    // Where files are allowed, so that traces can be written, the rule accepts them.
     [Fact]
     public void Files_are_detected_unless_they_are_allowed() => Assert.DoesNotContain(
         SignatureRules.Undetermined([typeof(Undetermined)], mayUseFiles: true),
         line => line.EndsWith("Stream", StringComparison.Ordinal));
 
-    // Goal: the rule finds static fields that can be assigned or modified, even if their type is a read-only view.
     [Fact]
     public void A_static_that_changes_is_detected() => Assert.Equal(
         [
@@ -38,7 +36,6 @@ public sealed class SignatureRuleTests
         ],
         SignatureRules.ChangingStatics([typeof(Statics)]).Select(line => line[(line.LastIndexOf('.') + 1)..]));
 
-    // Goal: the rule finds open classes, and accepts sealed, static and closed ones.
     [Fact]
     public void An_open_class_is_detected() => Assert.Equal(
         [typeof(Open).FullName!, typeof(OpenAbstract).FullName!],

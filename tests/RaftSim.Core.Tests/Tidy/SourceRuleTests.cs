@@ -5,28 +5,18 @@ namespace RaftSim.Core.Tests.Tidy;
 /// </summary>
 public sealed class SourceRuleTests
 {
-    // Goal: a line may have 130 characters, but not more.
     [Theory]
     [InlineData(130, 0)]
     [InlineData(131, 1)]
     public void A_long_line_is_detected(int length, int found) =>
         Assert.Equal(found, SourceRules.LongLines("a.cs", [new('x', length)]).Count());
 
-    // Goal: the rule finds work left for later, and accepts words that only look like it.
     [Theory]
     [InlineData("// TODO: retry", true)]
     [InlineData("throw new NotImplementedException();", true)]
     [InlineData("int hacks = 1;", false)]
     public void A_todo_marker_is_detected(string line, bool isBad) => AssertOne(SourceRules.LeftForLater, line, isBad);
 
-    // Goal: the rule finds a meaningless name in the declaration of a type, and only there.
-    [Theory]
-    [InlineData("internal sealed class LogManager", true)]
-    [InlineData("public interface IDiskBase", true)]
-    [InlineData("public sealed class Database", false)]
-    public void An_empty_name_is_detected(string line, bool isBad) => AssertOne(SourceRules.EmptyNames, line, isBad);
-
-    // Goal: the rule finds every way to wait for time or to skip a test.
     [Theory]
     [InlineData("Thread.Sleep(10);", true)]
     [InlineData("await Task.Delay(10);", true)]
@@ -37,7 +27,6 @@ public sealed class SourceRuleTests
     [InlineData("await Task.Delay(Timeout.InfiniteTimeSpan, cancelled);", false)]
     public void A_sleep_is_detected(string line, bool isBad) => AssertOne(SourceRules.Sleeps, line, isBad);
 
-    // Goal: the rule finds randomness without a seed.
     [Theory]
     [InlineData("int n = Random.Shared.Next();", true)]
     [InlineData("var random = new Random();", true)]
@@ -47,7 +36,6 @@ public sealed class SourceRuleTests
     [InlineData("[Property(MaxTest = 300, Replay = \"1,7\")]", false)]
     public void Unseeded_randomness_is_detected(string line, bool isBad) => AssertOne(SourceRules.Chance, line, isBad);
 
-    // Goal: the rule finds floating-point numbers in code, and accepts them in comments.
     [Theory]
     [InlineData("return (long)((double)a / b);", true)]
     [InlineData("float share;", true)]
@@ -56,7 +44,6 @@ public sealed class SourceRuleTests
     [InlineData("long doubled = 2 * Math.Max(a, b);", false)]
     public void Floating_point_is_detected(string line, bool isBad) => AssertOne(SourceRules.FloatingPoint, line, isBad);
 
-    // Goal: the rule finds a decision that depends on a text, and accepts showing one.
     [Theory]
     [InlineData("if (raised.Text.StartsWith(\"removing \", StringComparison.Ordinal))", true)]
     [InlineData("Mark(state, Has(error.Text, \" is not open\"));", true)]
@@ -65,7 +52,6 @@ public sealed class SourceRuleTests
     public void A_decision_based_on_message_text_is_detected(string line, bool isBad) =>
         AssertOne(SourceRules.ReadTexts, line, isBad);
 
-    // Goal: the rule finds a number as the key of a value or as a part, and accepts numbers that are no keys.
     [Theory]
     [InlineData("bool isSlow = draw.PerMille(4, 500);", true)]
     [InlineData("Duration span = strike.Draw.At(server).Around(3, mean);", true)]
@@ -75,7 +61,6 @@ public sealed class SourceRuleTests
     [InlineData("int bit = (int)prng.Below(8);", false)]
     public void An_unnamed_key_is_detected(string line, bool isBad) => AssertOne(SourceRules.UnnamedKeys, line, isBad);
 
-    // Goal: the rule finds a home folder, and accepts a path of the API.
     [Theory]
     [InlineData("string path = \"/home/ann/raft\";", true)]
     [InlineData("See C:\\Users\\ann.", true)]
@@ -83,7 +68,7 @@ public sealed class SourceRuleTests
     [InlineData("https://example.org/home/page", false)]
     public void A_machine_specific_path_is_detected(string line, bool isBad) => AssertOne(SourceRules.MachinePaths, line, isBad);
 
-    // Goal: the rule finds a namespace that does not match its folder. For Core the expected namespace lacks the part
+    // The rule finds a namespace that does not match its folder. For Core the expected namespace lacks the part
     // "Core".
     [Theory]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Raft;", false)]
@@ -98,17 +83,6 @@ public sealed class SourceRuleTests
     public void A_namespace_of_another_folder_is_detected(string file, string line, bool isBad) =>
         Assert.Equal(isBad ? 1 : 0, SourceRules.OtherNamespace(file, ["using System;", line]).Count());
 
-    // Goal: every test needs a comment with its goal, and other comments do not count.
-    [Theory]
-    [InlineData("// Goal: it counts.", false)]
-    [InlineData("// Goal: it counts,\n// and goes on counting.", false)]
-    [InlineData("// It counts.", true)]
-    [InlineData("", true)]
-    public void A_test_without_a_goal_is_detected(string comment, bool isBad) => Assert.Equal(
-        isBad ? 1 : 0,
-        SourceRules.TestsWithoutGoal("a.cs", [.. $"{comment}\n[Fact]\npublic void It_counts()".Split('\n')]).Count());
-
-    // Goal: the name of a test must be a sentence, whatever is between the attribute and the name.
     [Theory]
     [InlineData("public void It_counts() =>", false)]
     [InlineData("[InlineData(1)]\npublic async Task It_counts(int n)", false)]

@@ -17,9 +17,6 @@ internal static partial class SourceRules
     /// <summary>Finds work left for later.</summary>
     public static IEnumerable<string> LeftForLater(string file, string[] lines) => Where(file, lines, Later().IsMatch);
 
-    /// <summary>Finds type names that do not describe their purpose.</summary>
-    public static IEnumerable<string> EmptyNames(string file, string[] lines) => Where(file, lines, EmptyName().IsMatch);
-
     /// <summary>Finds tests that sleep, poll the clock or are skipped, instead of awaiting events.</summary>
     public static IEnumerable<string> Sleeps(string file, string[] lines) => Where(file, lines, Sleep().IsMatch);
 
@@ -61,29 +58,6 @@ internal static partial class SourceRules
         return found == expected || isAround ? [] : [$"{file}: {found} is not {expected}"];
     }
 
-    /// <summary>Finds tests without a comment that states their goal.</summary>
-    public static IEnumerable<string> TestsWithoutGoal(string file, string[] lines)
-    {
-        for (int i = 0; i < lines.Length; i++)
-        {
-            if (!Test().IsMatch(lines[i]))
-            {
-                continue;
-            }
-
-            int above = i - 1;
-            while (above >= 0 && IsComment(lines[above]))
-            {
-                above--;
-            }
-
-            if (!lines[above + 1].TrimStart().StartsWith("// Goal: ", StringComparison.Ordinal))
-            {
-                yield return $"{file}:{i + 1}: {lines[i].Trim()}";
-            }
-        }
-    }
-
     /// <summary>Finds tests with a name that is not a sentence.</summary>
     public static IEnumerable<string> TestsWithoutSentence(string file, string[] lines)
     {
@@ -110,9 +84,6 @@ internal static partial class SourceRules
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException|new NotSupportedException\(\)")]
     private static partial Regex Later();
-
-    [GeneratedRegex(@"\b(class|struct|interface|record|enum)\s+\w*(Manager|Helper|Helpers|Utils|Utility|Base|Impl)\b")]
-    private static partial Regex EmptyName();
 
     [GeneratedRegex(
         @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]

@@ -12,8 +12,6 @@ public sealed class TidySignatureTests
     private static readonly Assembly _core = typeof(Invariant).Assembly;
     private static readonly Assembly _simulation = typeof(SimDisk).Assembly;
 
-    // Goal: code that decides holds no clock, task, file, unordered collection or floating-point number, apart from a
-    // few exceptions.
     [Fact]
     public void Core_declares_nothing_that_is_not_deterministic() => Assert.Equal(
         [
@@ -25,17 +23,17 @@ public sealed class TidySignatureTests
         ],
         SignatureRules.Undetermined(SignatureRules.WithClosures(_core), mayUseFiles: false));
 
-    // Goal: the same holds for simulated worlds, except that they may write traces.
+    // The same holds for simulated worlds, except that they may write traces.
     [Fact]
     public void Simulation_declares_nothing_that_is_not_deterministic() => Assert.Empty(
         SignatureRules.Undetermined(SignatureRules.WithClosures(_simulation), mayUseFiles: true));
 
-    // Goal: a world is one object graph. No static holds state that a second world in the same process could see.
+    // A world is one object graph. No static holds state that a second world in the same process could see.
     [Fact]
     public void Core_and_Simulation_keep_no_state_in_statics() => Assert.Empty(SignatureRules.ChangingStatics(
         SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 
-    // Goal: classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
+    // Classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
     // other assemblies. Users derive only from the classes listed here.
     [Fact]
     public void Public_classes_are_sealed_or_closed() => Assert.Equal(

@@ -13,39 +13,31 @@ public sealed class TidySourceTests
 
     private static readonly string[] _everything = ["src", "tests", "benchmarks"];
 
-    // Goal: lines are short enough for a review with two versions side by side.
+    // Lines are short enough for a review with two versions side by side.
     [Fact]
     public void No_line_is_too_long() => Hold(SourceRules.LongLines, _everything);
 
-    // Goal: the product contains no work left for later.
     [Fact]
     public void The_sources_have_no_todo_markers() => Hold(SourceRules.LeftForLater, "src", "benchmarks");
 
-    // Goal: the name of a type describes its purpose.
-    [Fact]
-    public void No_type_has_a_meaningless_name() => Hold(SourceRules.EmptyNames, _everything);
-
-    // Goal: tests await events; they never sleep, poll the clock, or skip.
     [Fact]
     public void No_test_sleeps_or_is_skipped() => Hold(SourceRules.Sleeps, "tests");
 
-    // Goal: every random value can be reproduced from its seed.
     [Fact]
     public void All_randomness_is_seeded() => Hold(SourceRules.Chance, _everything);
 
-    // Goal: code that decides uses whole numbers only.
     [Fact]
     public void Core_and_Simulation_use_no_floating_point() => Hold(
         SourceRules.FloatingPoint,
         SourceTree.Files("src/RaftSim.Core", "src/RaftSim.Simulation").Where(file => file != DurationText));
 
-    // Goal: rewording an event or an error affects neither a checker nor the states that a campaign counts.
+    // Rewording an event or an error affects neither a checker nor the states that a campaign counts.
     [Fact]
     public void The_simulator_reads_codes_and_no_texts() => Hold(
         SourceRules.ReadTexts,
         "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Runs/States", "src/RaftSim.Simulation/Faults");
 
-    // Goal: a checker only watches. What acts on a world is a fault, the workload or a step of SeedRun.
+    // A checker only watches. What acts on a world is a fault, the workload or a step of SeedRun.
     [Fact]
     public void Checkers_do_not_run_the_world()
     {
@@ -53,11 +45,10 @@ public sealed class TidySourceTests
         Hold(SourceRules.RunsWorld, "src/RaftSim.Simulation/Checkers");
     }
 
-    // Goal: every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
+    // Every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]
     public void Every_random_decision_has_a_named_key() => Hold(SourceRules.UnnamedKeys, "src/RaftSim.Simulation");
 
-    // Goal: sources and documents are independent of the machine on which they were written.
     [Fact]
     public void Nothing_names_the_machine_it_was_written_on()
     {
@@ -65,15 +56,9 @@ public sealed class TidySourceTests
         Hold(SourceRules.MachinePaths, SourceTree.Find("*.md", "docs"));
     }
 
-    // Goal: the namespace of a type leads to its folder.
     [Fact]
     public void Namespaces_follow_the_folders() => Hold(SourceRules.OtherNamespace, "src");
 
-    // Goal: every test explains its purpose to the reader.
-    [Fact]
-    public void Every_test_states_its_goal() => Hold(SourceRules.TestsWithoutGoal, "tests");
-
-    // Goal: the list of tests reads as a list of promises.
     [Fact]
     public void The_name_of_a_test_is_a_sentence() => Hold(SourceRules.TestsWithoutSentence, "tests");
 

@@ -12,7 +12,6 @@ public sealed class WireFuzzTests
 
     public static TheoryData<ServerMessageKind> Kinds => [.. EnvelopeSamples.Kinds];
 
-    // Goal: a message of any kind is decoded or refused, and never throws.
     [Theory]
     [MemberData(nameof(Kinds))]
     public void Any_message_gives_an_envelope_or_a_one_line_error(ServerMessageKind kind)
@@ -23,23 +22,22 @@ public sealed class WireFuzzTests
             bytes => decoder.TryDecode(bytes, out _, out string error) ? null : error);
     }
 
-    // Goal: a command is decoded, or refused with the documented exception.
     [Fact]
     public void Any_command_is_decoded_or_refused() => _fuzz.Bytes(
         Samples(static samples => WireCodec.EncodeCommand(samples.ClusterCommand()).ToArray()),
         static bytes => Refusal(() => WireCodec.DecodeCommand(bytes)));
 
-    // Goal: the same for a configuration. Its refusals may name an id, which terminals and logs escape.
+    // The same for a configuration. Its refusals may name an id, which terminals and logs escape.
     [Fact]
     public void Any_configuration_is_decoded_or_refused() => _fuzz.Bytes(
         Samples(static samples => WireCodec.Configurations.Encode(samples.Configuration()).ToArray()),
         static bytes => Refusal(() => WireCodec.Configurations.Decode(bytes)) is { } line ? GoText.Quote(line) : null);
 
-    // Goal: the same for the content of a snapshot with settings, records and client sessions, which arrives in pieces.
+    // The same for the content of a snapshot with settings, records and client sessions, which arrives in pieces.
     [Fact]
     public void Any_snapshot_is_restored_or_refused() => _fuzz.Bytes([Snapshot()], static bytes => Refusal(() =>
     {
-        using ReplicatedRestore restore = new ReplicatedState().BeginRestore(new SessionMachine(new Echo()));
+        using ReplicatedRestore restore = new ReplicatedState().BeginRestore(new SessionMachine(Echo()));
         foreach (byte[] piece in bytes.Chunk(50))
         {
             restore.Write(piece);
@@ -48,7 +46,6 @@ public sealed class WireFuzzTests
         restore.Commit();
     }));
 
-    // Goal: a message that is full of empty tags or unknown fields is refused before it becomes millions of objects.
     [Theory]
     [InlineData(ServerMessageKind.Announcement, 0x2A)]
     [InlineData(ServerMessageKind.StatsRequest, 0x7A)]
@@ -68,7 +65,6 @@ public sealed class WireFuzzTests
         Assert.Equal("a message with 2000000 items, more than 262144", error);
     }
 
-    // Goal: a manifest with more records than any message may have items can be read, however small they are.
     [Fact]
     public void Many_small_records_are_restored()
     {
@@ -96,7 +92,7 @@ public sealed class WireFuzzTests
     private static byte[] Snapshot()
     {
         ReplicatedState state = new();
-        SessionMachine machine = new(new Echo());
+        SessionMachine machine = new(Echo());
         ClusterCommand[] commands =
         [
             Session(SessionVerb.Open, default),
@@ -128,21 +124,6 @@ public sealed class WireFuzzTests
             new(new(verb, number, Duration.Seconds(60), default), "answer"u8.ToArray()) { Id = default, Time = default };
     }
 
-    // Answers each command with itself, and has no state.
-    private sealed class Echo : IStateMachine, ISnapshotSource, ISnapshotSink
-    {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => result.Write(entry.Payload.Span);
-
-        public ISnapshotSource Capture() => this;
-
-        public ISnapshotSink BeginRestore() => this;
-
-        public int Read(Span<byte> buffer) => 0;
-
-        public void Write(ReadOnlySpan<byte> bytes) { }
-
-        public void Commit() { }
-
-        public void Dispose() { }
-    }
+    private static StubStateMachine Echo() =>
+        new() { OnApply = static (entry, result) => result.Write(entry.Payload.Span), SnapshotBytes = 0 };
 }

@@ -13,7 +13,6 @@ public sealed class WireRoundTripTests
 {
     public static TheoryData<ServerMessageKind> Kinds => [.. EnvelopeSamples.Kinds];
 
-    // Goal: every kind of message is decoded as it was sent, with all fields and extreme values.
     [Theory]
     [MemberData(nameof(Kinds))]
     public void Every_message_round_trips(ServerMessageKind kind) => ForSeeds(seed =>
@@ -23,8 +22,6 @@ public sealed class WireRoundTripTests
         Assert.Equal(ValueText.Of(sent), ValueText.Of(back));
     });
 
-    // Goal: a decoder that caches texts gives the same result as one that does not, in any order and after any number
-    // of messages.
     [Fact]
     public void A_caching_decoder_gives_the_same_result()
     {
@@ -37,7 +34,6 @@ public sealed class WireRoundTripTests
         });
     }
 
-    // Goal: the hand-written encoder produces exactly the same bytes as the code generated from the schema.
     [Theory]
     [MemberData(nameof(Kinds))]
     public void Generated_code_reads_and_rewrites_the_same_bytes(ServerMessageKind kind) => ForSeeds(seed =>
@@ -48,7 +44,6 @@ public sealed class WireRoundTripTests
         Assert.Equal(Convert.ToHexString(bytes.AsSpan(1)), Convert.ToHexString(again));
     });
 
-    // Goal: a command in the log is decoded as it was written.
     [Fact]
     public void Every_command_round_trips() => ForSeeds(seed =>
     {
@@ -59,7 +54,7 @@ public sealed class WireRoundTripTests
         Assert.Equal(Convert.ToHexString(bytes.Span[1..]), Convert.ToHexString(again));
     });
 
-    // Goal: a configuration in the log is decoded as it was written, in the same order. Dissertation §4.1.
+    // A configuration in the log is decoded as it was written, in the same order. Dissertation §4.1.
     [Fact]
     public void Every_configuration_round_trips() => ForSeeds(seed =>
     {
@@ -68,7 +63,7 @@ public sealed class WireRoundTripTests
         Assert.Equal(ValueText.Of(configuration), ValueText.Of(back));
     });
 
-    // Goal: the samples include every request, reply and command, so that these tests cannot miss a new one.
+    // The samples include every request, reply and command, so that these tests cannot miss a new one.
     [Fact]
     public void Samples_reach_every_request_reply_and_command()
     {
@@ -96,7 +91,6 @@ public sealed class WireRoundTripTests
         Assert.Empty(all.Except(seen).Except(neverSent).Except(hidden));
     }
 
-    // Goal: every command for the state machine keeps the cluster's time, and a restore its saved index.
     [Fact]
     public void Commands_keep_their_clock()
     {
@@ -115,7 +109,7 @@ public sealed class WireRoundTripTests
         Assert.Equal(commit, ((RestoreCommand)read[^1]).Step);
     }
 
-    // Goal: the messages for read indexes survive the wire. They are internal, so the shared samples cannot contain them.
+    // The messages for read indexes survive the wire. They are internal, so the shared samples cannot contain them.
     [Fact]
     public void Read_indexes_survive_the_wire()
     {
@@ -129,7 +123,7 @@ public sealed class WireRoundTripTests
             RequestMap.From(RequestMap.To(new ForwardedRequest(id, request) { Term = new(4) })).Request;
     }
 
-    // Goal: decoding does not copy payloads. Otherwise a log of large entries would be copied twice.
+    // Decoding does not copy payloads. Otherwise a log of large entries would be copied twice.
     [Fact]
     public void Payloads_are_slices_of_the_received_bytes()
     {
@@ -143,7 +137,7 @@ public sealed class WireRoundTripTests
         }
     }
 
-    // Goal: the part of a restore is not copied either, and the fields around it are still read.
+    // The part of a restore is not copied either, and the fields around it are still read.
     [Fact]
     public void The_part_of_a_restore_is_a_slice_of_its_entry()
     {
@@ -156,7 +150,6 @@ public sealed class WireRoundTripTests
         Assert.True(bytes.Span.Overlaps(back.Payload.Span));
     }
 
-    // Goal: decoding an Append allocates only its array of entries, and no strings once the ids are known.
     [Fact]
     public void A_known_sender_allocates_no_string()
     {
@@ -171,7 +164,6 @@ public sealed class WireRoundTripTests
         Assert.InRange(allocated, 0, (64 * 48) + 64);
     }
 
-    // Goal: the bounded cache of texts evicts the oldest and never returns the wrong text.
     [Fact]
     public void Many_texts_do_not_confuse_the_decoder()
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -20,20 +21,25 @@ internal sealed class ChildServer : IAsyncDisposable
 
     private static int _portsGiven = Environment.ProcessId % 100 * 100;
 
+    private readonly Descendants _descendants;
     private readonly Process _process;
 
-    private ChildServer(Process process)
+    private ChildServer(ProcessStartInfo start)
     {
-        _process = process;
-        process.OutputDataReceived += (_, line) => Forward(line.Data, Out);
-        process.ErrorDataReceived += (_, line) => Forward(line.Data, Error);
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
+        _descendants = new(start);
+        _process = Process.Start(start) ?? throw new InvalidOperationException("no process");
+        _process.OutputDataReceived += (_, line) => Forward(line.Data, Out);
+        _process.ErrorDataReceived += (_, line) => Forward(line.Data, Error);
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
     }
 
     public Lines Out { get; } = new();
 
     public Lines Error { get; } = new();
+
+    /// <summary>The standard input.</summary>
+    public StreamWriter In => _process.StandardInput;
 
     /// <summary>The number of the process.</summary>
     public int Id => _process.Id;
@@ -70,7 +76,14 @@ internal sealed class ChildServer : IAsyncDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardInputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
+            StandardOutputEncoding = Encoding.UTF8,
+            StandardErrorEncoding = Encoding.UTF8,
         };
+        start.Environment.Remove("RAFTSIM_UPDATE_GOLDEN");
+
+        // Shell scripts refer to this variable, because a path may contain any character.
+        start.Environment["PROGRAM"] = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
 
         // A process that lives for seconds would spend half of its time on optimizing methods that it seldom calls.
         start.Environment["DOTNET_TieredPGO"] = "0";
@@ -80,7 +93,7 @@ internal sealed class ChildServer : IAsyncDisposable
             start.Environment[name] = value;
         }
 
-        return new ChildServer(Process.Start(start) ?? throw new InvalidOperationException("no process"));
+        return new ChildServer(start);
     }
 
     /// <summary>
@@ -94,8 +107,9 @@ internal sealed class ChildServer : IAsyncDisposable
     ];
 
     /// <summary>Whether a reply of the API only says that there was no leader, or that it was lost meanwhile.</summary>
-    public static bool LacksLeader(string reply) => reply is "No cluster leader" or "Not ready to serve consistent reads"
-        || reply.StartsWith("outcome unknown", StringComparison.Ordinal);
+    public static bool LacksLeader(string reply) => Array.Exists(
+        ["No cluster leader", "Not ready to serve consistent reads", "outcome unknown", "the query timed out"],
+        text => reply.Replace("rpc error: ", "", StringComparison.Ordinal).StartsWith(text, StringComparison.Ordinal));
 
     /// <summary>Kills the process like kill -9.</summary>
     public async Task KillAsync()
@@ -143,11 +157,7 @@ internal sealed class ChildServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (!_process.HasExited)
-        {
-            await KillAsync();
-        }
-
+        await _descendants.KillAsync(_process);
         _process.Dispose();
         await Out.DisposeAsync();
         await Error.DisposeAsync();

@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class InProcess : IAsyncDisposable
 {
     private readonly CancellationTokenSource _interruption = new();
+    private readonly TimeSpan _limit;
 
     private InProcess(
         string folder,
@@ -15,6 +16,8 @@ internal sealed class InProcess : IAsyncDisposable
         string[] args,
         Func<Terminal, Terminal>? with = null)
     {
+        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : Quick.SafetyNet;
+        (Out, Error) = (new() { Limit = _limit }, new() { Limit = _limit });
         Terminal terminal = new()
         {
             Out = Out,
@@ -41,9 +44,9 @@ internal sealed class InProcess : IAsyncDisposable
         });
     }
 
-    public Lines Out { get; } = new();
+    public Lines Out { get; }
 
-    public Lines Error { get; } = new();
+    public Lines Error { get; }
 
     /// <summary>The exit code.</summary>
     public Task<int> Exit { get; }
@@ -61,7 +64,7 @@ internal sealed class InProcess : IAsyncDisposable
         int exit, string folder, Func<Terminal, Terminal>? with, params string[] args)
     {
         await using InProcess run = new(folder, null, args, with);
-        int ended = await run.Exit.WaitAsync(Computes(args) ? Timeout.InfiniteTimeSpan : Quick.SafetyNet);
+        int ended = await run.EndAsync();
         Assert.True(ended == exit, $"ended with {ended}: {run.Error.Text}");
         return (run.Out.Text, run.Error.Text);
     }
@@ -71,17 +74,20 @@ internal sealed class InProcess : IAsyncDisposable
         string folder, IReadOnlyDictionary<string, string>? environment, params string[] args)
     {
         await using InProcess run = new(folder, environment, args);
-        Assert.Equal(1, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(1, await run.EndAsync());
         string line = run.Error.Text;
         Assert.Equal(line.Length - 1, line.IndexOf('\n', StringComparison.Ordinal));
         return line.TrimEnd('\n');
     }
 
+    /// <summary>Waits until the command ends, and returns the exit code.</summary>
+    public Task<int> EndAsync() => Exit.WaitAsync(_limit);
+
     /// <summary>Simulates Ctrl+C, and returns the exit code.</summary>
     public async Task<int> InterruptAsync()
     {
         await _interruption.CancelAsync();
-        return await Exit.WaitAsync(Quick.SafetyNet);
+        return await EndAsync();
     }
 
     public async ValueTask DisposeAsync()

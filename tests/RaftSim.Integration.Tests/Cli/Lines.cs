@@ -16,6 +16,9 @@ internal sealed class Lines : TextWriter
 
     public override Encoding Encoding => Encoding.UTF8;
 
+    /// <summary>How long to wait for a line.</summary>
+    public TimeSpan Limit { get; init; } = Quick.SafetyNet;
+
     /// <summary>All text that has been printed so far.</summary>
     public string Text
     {
@@ -47,7 +50,7 @@ internal sealed class Lines : TextWriter
     /// <summary>Waits for the next line that contains a text, and skips earlier lines.</summary>
     public async Task<string> WaitForAsync(string text)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource net = new(Limit);
         try
         {
             while (true)

@@ -13,7 +13,7 @@ public sealed class ClientRetryTests
     private const string Missing = "404 variable not found";
     private const string NoLeader = "500 No cluster leader";
 
-    // Goal: the kind of an error says whether a write may have happened. Equal items prove nothing: two callers that count
+    // The kind of an error says whether a write may have happened. Equal items prove nothing: two callers that count
     // write the same.
     [Theory]
     [InlineData(ClusterErrorKind.Unavailable, NoLeader, "429 slow down")]
@@ -32,7 +32,6 @@ public sealed class ClientRetryTests
         Assert.Equal(kind, (await Assert.ThrowsAsync<ClusterException>(() => write)).Kind);
     }
 
-    // Goal: only a server's refusal ends a valid lock, whatever a proxy answers before.
     [Fact]
     public async Task A_renewal_is_repeated_after_any_other_error()
     {
@@ -52,7 +51,6 @@ public sealed class ClientRetryTests
         Assert.False(held.IsHeld);
     }
 
-    // Goal: a standby waits through an outage that is longer than the retries of other calls.
     [Fact]
     public async Task A_standby_outlasts_an_outage()
     {
@@ -65,7 +63,6 @@ public sealed class ClientRetryTests
         Assert.Equal(7UL, held.FencingNumber);
     }
 
-    // Goal: optional settings let a program start without its cluster, and invalid values do not end the reloads.
     [Fact]
     public async Task Settings_arrive_after_an_outage_and_a_mistake()
     {
@@ -83,7 +80,6 @@ public sealed class ClientRetryTests
         Assert.Equal("3", settings["k"]);
     }
 
-    // Goal: every kind of command passes over a dead address. One that acts on the asked server itself refuses a list.
     [Theory]
     [InlineData("var get -item k a", 0, "v")]
     [InlineData("operator raft list-peers", 0, "n1")]

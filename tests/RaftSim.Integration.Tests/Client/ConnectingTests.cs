@@ -14,7 +14,6 @@ public sealed class ConnectingTests
 {
     private const string Missing = "404 variable not found";
 
-    // Goal: no token goes to a proxy that the user has excluded, in any of the usual spellings.
     [Theory]
     [InlineData("a.example.test", "*", true)]
     [InlineData("a.example.test", "other, *.example.test", true)]
@@ -41,7 +40,6 @@ public sealed class ConnectingTests
         Assert.Null(rules.ProxyFor(new($"https://{host}:4646")));
     }
 
-    // Goal: these names of the own machine work, and any other host is asked through the proxy.
     [Theory]
     [InlineData("0.0.0.0", 0)]
     [InlineData("nomad.localhost", 0)]
@@ -60,21 +58,22 @@ public sealed class ConnectingTests
         Assert.Equal(proxied, proxy.Requests.Length);
     }
 
-    // Goal: a task of Nomad reaches the API through its socket.
+    // A task of Nomad reaches the API through its socket.
     [FactOn(Systems.Linux)]
     public async Task A_Unix_socket_is_an_address()
     {
-        using TemporaryFolder folder = new();
+        // The path of a socket is limited to about 100 bytes, and the temporary folder may be anywhere.
+        string socket = $"/tmp/raftsim-{Guid.NewGuid():N}.sock";
         await using WebApplication web = WebApplication.CreateSlimBuilder().Build();
-        web.Urls.Add($"http://unix:{folder.Path}/api.sock");
+        web.Urls.Add($"http://unix:{socket}");
         web.Run(static context => context.Response.WriteAsync("""{"ModifyIndex":5}"""));
         await web.StartAsync();
-        using ClusterClient client = new($"unix://{folder.Path}/api.sock");
+        using ClusterClient client = new($"unix://{socket}");
 
         Assert.Equal(5UL, (await client.GetVariableAsync("a"))!.ModifyIndex);
     }
 
-    // Goal: an address of a host that drops packets does not keep the client from the next. Linux drops them at a full backlog.
+    // An address of a host that drops packets does not keep the client from the next. Linux drops them at a full backlog.
     [FactOn(Systems.Linux)]
     public async Task A_silent_address_is_passed_over()
     {
@@ -89,7 +88,6 @@ public sealed class ConnectingTests
         Assert.Equal(working.LocalEndpoint, found.RemoteEndPoint);
     }
 
-    // Goal: the client and the servers read each other's durations exactly, and no text makes the client throw.
     [Property(Replay = "1,7", QuietOnSuccess = true, MaxTest = 1_000)]
     public void Durations_are_those_of_the_servers(sbyte digits, byte power, string? noise)
     {

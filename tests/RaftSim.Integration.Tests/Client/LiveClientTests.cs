@@ -11,15 +11,18 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>
-/// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/compat/Nomad/run</c> has started them.
+/// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/compat/Nomad/run</c> has
+/// started them.
 /// </summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class LiveClientTests : IDisposable
 {
     // HTTP_ADDRESS=RAFT_ADDRESS=PROCESS_ID for each server.
     private static readonly string? _nomad = Environment.GetEnvironmentVariable("TESTED_NOMAD");
     private static readonly LockOptions _lasting = new() { Ttl = TimeSpan.FromHours(1) };
 
-    private readonly CancellationTokenSource _net = new(Quick.SafetyNet * 3);
+    private readonly CancellationTokenSource _net = new(Quick.SafetyNet * 8);
 
     public static TheoryData<string> Products => _nomad is null ? new Engines() : new TheoryData<string>("nomad");
 
@@ -27,7 +30,6 @@ public sealed class LiveClientTests : IDisposable
 
     public void Dispose() => _net.Dispose();
 
-    // Goal: every call works, and so do locks, watches and settings whose own server leads and is killed.
     [Theory]
     [MemberData(nameof(Products))]
     public async Task All_calls_work_and_outlast_the_leader(string product)

@@ -7,6 +7,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Does what the page for .NET developers says, with its program, its settings and its commands.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Page = "docs/LIBRARY.md";
@@ -31,7 +33,6 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         _folder.Dispose();
     }
 
-    // Goal: three processes of the page's program have the same values, also after the leader was killed and has returned.
     [Fact]
     public async Task Three_processes_replicate_the_store()
     {
@@ -53,7 +54,6 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         await GetAsync(first, "values/sea", HttpStatusCode.NotFound);
     }
 
-    // Goal: the other examples of the page, and the tests on the page about the simulator, do what they show.
     [Theory]
     [InlineData(Page, "## Serving the API")]
     [InlineData("docs/SIMULATION.md", "`CrashEnumeration`")]

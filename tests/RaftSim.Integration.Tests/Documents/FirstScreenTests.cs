@@ -8,6 +8,8 @@ namespace RaftSim.Integration.Tests.Documents;
 /// Does what the README's first screen says, with the program that is built already, on free ports and with short simulations.
 /// tests/e2e/FirstScreen/run also builds and installs it.
 /// </summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed partial class FirstScreenTests : IDisposable
 {
     private const string Run = "dotnet run --project src/RaftSim.Cli -- ";
@@ -20,8 +22,6 @@ public sealed partial class FirstScreenTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the first command starts a cluster, whose configuration curl changes, and whose health follows a killed server. The
-    // second command runs the tests. The other commands work without that server.
     [Fact]
     public async Task The_commands_work_in_their_order()
     {

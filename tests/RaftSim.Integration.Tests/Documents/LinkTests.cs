@@ -7,13 +7,12 @@ public sealed partial class LinkTests
 {
     private static readonly IReadOnlyList<string> _files = Golden.Find(".", "*");
 
-    // Goal: every relative link leads to a file or folder of the repository, and its anchor to a heading.
     [Fact]
     public void Links_of_all_pages_resolve() => Assert.Empty(PageBlock.Pages.SelectMany(static page =>
         Link().Matches(PageBlock.Read(page)).Select(static found => found.Value)
             .Where(link => !Resolves(page, link)).Select(link => $"{page}: {link}")));
 
-    // Goal: the rule above finds a missing file and a missing heading.
+    // The rule above finds a missing file and a missing heading.
     [Theory]
     [InlineData("docs/NOTHING.md")]
     [InlineData("docs/CLI.md#nothing")]

@@ -6,12 +6,13 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Runs the lock service of the manual under all faults, with callers, renewals, readers and a leader's job.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class LockServiceTests
 {
     private const string Page = "docs/LIBRARY.md";
     private const string Machine = "Locks";
 
-    // Goal: a lock has one holder at a time, for as long as it was promised, and each holder has a higher number.
     [Fact]
     public void The_lock_service_keeps_its_promises()
     {
@@ -21,7 +22,7 @@ public sealed class LockServiceTests
         Assert.NotEqual(0, campaign.Releases);
     }
 
-    // Goal: the campaign finds a service that renews a lease for a caller without its fencing number.
+    // The campaign finds a service that renews a lease for a caller without its fencing number.
     [Fact]
     public void A_renewal_that_ignores_the_number_is_found()
     {

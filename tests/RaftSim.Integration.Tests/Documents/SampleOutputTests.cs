@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Documents;
 /// Compares all sample output in the documents with what the program prints. RAFTSIM_UPDATE_GOLDEN=1 rewrites the lines that
 /// differ. docs/HACKING.md has the notation.
 /// </summary>
+[Collection(Exclusive.Name)]
 public sealed partial class SampleOutputTests(ITestOutputHelper log)
 {
     // The languages of what a user writes. Every other block is output.
@@ -17,12 +18,12 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
 
     private static IEnumerable<PageBlock> Blocks => PageBlock.Pages.SelectMany(PageBlock.Of);
 
-    // Goal: no page has output that the other tests of this class would skip.
+    // No page has output that the other tests of this class would skip.
     [Fact]
     public void Every_block_is_input_or_a_checked_sample() =>
         Assert.Empty(Blocks.Where(static block => !IsInputOrSample(block)).Select(static block => $"{block.Page}:{block.Line}"));
 
-    // Goal: the rule above finds output that is not tied to a command or a program.
+    // The rule above finds output that is not tied to a command or a program.
     [Theory]
     [InlineData("```\nraftsim simulate --seed 1\nseed 1\n```")]
     [InlineData("```\n$ raftsim simulate --seed 1\n```")]
@@ -31,8 +32,8 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
     [InlineData("<!-- cluster: on fire -->\n```console\n$ raftsim server members\n```")]
     public void Output_without_a_source_is_found(string page) => Assert.False(IsInputOrSample(PageBlock.Of("", page)[0]));
 
-    // Goal: commands that need no cluster print what the pages show.
     [Fact]
+    [Extended]
     public async Task Commands_print_their_samples()
     {
         foreach ((PageBlock block, string command, string shown) in Samples(cluster: null))
@@ -43,7 +44,6 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
         RequireNoDifference();
     }
 
-    // Goal: a real cluster answers what the pages show.
     [Fact]
     public async Task A_cluster_answers_as_in_the_samples()
     {
@@ -59,7 +59,7 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
         RequireNoDifference();
     }
 
-    // Goal: the C# block before a sample fails with the message shown, once the sample's mistake is put into the page's code.
+    // The C# block before a sample fails with the message shown, once the sample's mistake is put into the page's code.
     [Fact]
     public async Task Mistakes_in_code_fail_as_in_the_samples()
     {
@@ -75,7 +75,6 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
         RequireNoDifference();
     }
 
-    // Goal: an excerpt shows its file, which may be the recorded output of another test.
     [Fact]
     public void Excerpts_show_their_files()
     {
@@ -87,7 +86,6 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
         RequireNoDifference();
     }
 
-    // Goal: gaps and notes allow what they say, and no other difference.
     [Theory]
     [InlineData("a\n…\nd", "", "a\nb\nc\nd", true)]
     [InlineData("a\n…\nd", "", "a\nd\ne", false)]
@@ -103,7 +101,6 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
     public void A_sample_matches_only_its_output(string shown, string varies, string output, bool matches) =>
         Assert.Equal(matches, new SampleText(shown, varies).Matches(output));
 
-    // Goal: renewing a sample keeps its gaps, unless the output has another structure.
     [Theory]
     [InlineData("seed 1\n…\ntrace ab", "seed 1\n3 events\ntrace cd", "seed 1\n…\ntrace cd")]
     [InlineData("seed 1", "seed 1\npassed", "seed 1\npassed")]

@@ -39,7 +39,7 @@ internal static partial class SampleShell
         };
         await using InProcess run = InProcess.StartWith(
             folder.Path, terminal => terminal with { In = reader, Environment = variables }, args);
-        int exit = await run.Exit.WaitAsync(Quick.SafetyNet);
+        int exit = await run.EndAsync();
 
         // The exit code of status is its verdict, and a sample may show a degraded cluster.
         Assert.True(exit == 0 || (exit, args) is (2, ["status", ..]), $"ended with {exit}: {run.Error.Text}");

@@ -52,8 +52,7 @@ internal sealed partial class SampleText(string shown, string varies = "")
     private bool Match(string sample, string line) => Regex.IsMatch(
         Masked(line),
         $"^{string.Join(".*", Masked(sample).Split(Gap).Select(Regex.Escape))}$",
-        RegexOptions.None,
-        TimeSpan.FromMinutes(1));
+        RegexOptions.None);
 
     private string Masked(string line) =>
         _numbersVary ? Varying().Replace(line, static found => found.Groups["kept"].Success ? found.Value : "#") : line;

@@ -1,6 +1,7 @@
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the C# code in the documents.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SnippetTests
 {
     /// <summary>Every page that has C# code.</summary>
@@ -9,12 +10,11 @@ public sealed class SnippetTests
     /// <summary>The same without the page that describes the inside.</summary>
     public static TheoryData<string> PagesForUsers => [.. WithCode().Where(static page => page is not "docs/ARCHITECTURE.md")];
 
-    // Goal: what users copy from a page compiles.
     [Theory]
     [MemberData(nameof(Pages))]
     public void Code_of_a_page_compiles(string page) => Assert.Empty(new PageCode(page).Errors());
 
-    // Goal: completion offers everything that an example for users names.
+    // Completion offers everything that an example for users names.
     [Theory]
     [MemberData(nameof(PagesForUsers))]
     public void Code_for_users_names_nothing_hidden(string page) => Assert.Empty(new PageCode(page).HiddenNames());

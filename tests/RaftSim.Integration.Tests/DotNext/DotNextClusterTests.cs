@@ -13,10 +13,11 @@ public sealed class DotNextClusterTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a server with an emptied folder does not vote as its old self: with a server that has missed writes it elects no
+    // A server with an emptied folder does not vote as its old self: with a server that has missed writes it elects no
     // leader, and when the one that has them returns nothing is lost.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task An_emptied_server_does_not_vote_as_its_old_self(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
@@ -35,7 +36,7 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await others[1].RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: one set of servers never forms two clusters: the server that has formed the first one loses its folder, and all start
+    // One set of servers never forms two clusters: the server that has formed the first one loses its folder, and all start
     // again.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -59,8 +60,6 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a leader that dies while it transfers leadership leaves no server that can never lead: leadership can be moved to
-    // each that is left.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_transfer_that_is_cut_short_leaves_every_server_able_to_lead(string engine)
@@ -75,7 +74,6 @@ public sealed class DotNextClusterTests : IDisposable
         await Quick.LeadAsync(cluster, second);
     }
 
-    // Goal: a cluster with slow links survives the loss of its first leader as soon as that has answered a request.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_first_leader_may_fail_after_its_first_answer(string engine)
@@ -101,7 +99,7 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a server that has lost one of its files does not take part, and the way out that it names works.
+    // A server that has lost one of its files does not take part, and the way out that it names works.
     [Theory]
     [InlineData("members")]
     [InlineData("log/checkpoint")]
@@ -131,8 +129,9 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await damaged.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: what snapshots include is dropped from the log, so that the folder does not grow for ever.
+    // What snapshots include is dropped from the log, so that the folder does not grow for ever.
     [Fact]
+    [Extended]
     public async Task The_log_stays_bounded()
     {
         const int Writes = 400;

@@ -11,7 +11,6 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>Tests servers on DotNext when the first server fails while it forms the cluster.</summary>
 public sealed class FormingTests
 {
-    // Goal: as soon as one other server has been called, the others go on without the first one, which can return later.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -44,11 +43,12 @@ public sealed class FormingTests
         Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
+    // A cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
     // second server has not heard that the third one is a member.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Extended]
     public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
         FaultyNetwork network = new(3);
@@ -90,7 +90,6 @@ public sealed class FormingTests
         Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a first server that fails before any other has heard of the cluster forms it when it returns.
     [Fact]
     public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
     {

@@ -21,7 +21,7 @@ public sealed class GatedLogTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: a late copy of a message does not remove entries that were acknowledged since then. DotNext's own log would
+    // A late copy of a message does not remove entries that were acknowledged since then. DotNext's own log would
     // remove them.
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
@@ -35,7 +35,6 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(end, log.LastEntryIndex);
     }
 
-    // Goal: a follower replies only once its log is on disk.
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
     [InlineData(nameof(LogGuards.Durability), 0)]
@@ -46,7 +45,7 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(durable, log.DurableIndex);
     }
 
-    // Goal: a leader commits only what a majority has. After a snapshot, DotNext alone would require more than a
+    // A leader commits only what a majority has. After a snapshot, DotNext alone would require more than a
     // majority in clusters of four or more servers.
     [Theory]
     [InlineData(nameof(LogGuards.None), 0)]
@@ -60,11 +59,12 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(committed, log.LastCommittedEntryIndex);
     }
 
-    // Goal: a snapshot can move the end of the log far ahead while the log still flushes recently committed entries.
+    // A snapshot can move the end of the log far ahead while the log still flushes recently committed entries.
     // Without the guard, DotNext looks for entries in the gap, does not find them, and fails permanently.
     [Theory]
     [InlineData(nameof(LogGuards.None), 20)]
-    [InlineData(nameof(LogGuards.Gap), 5_000)]
+    [InlineData(nameof(LogGuards.Gap), 200_000)]
+    [Extended]
     public async Task A_snapshot_does_not_disturb_a_flush_in_progress(string disabled, int rounds)
     {
         CommittedEntries? entries = null;
@@ -93,7 +93,7 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(log.Disabled == LogGuards.None, failure is null);
     }
 
-    // Goal: if the reply of a member to a snapshot is lost, the member rejects the next one, because it already has the
+    // If the reply of a member to a snapshot is lost, the member rejects the next one, because it already has the
     // snapshot. DotNext alone would assume that the member lacks even more, and send the same snapshot forever.
     [Theory]
     [InlineData(4, HeartbeatResult.Replicated, 2)]
@@ -117,7 +117,7 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(0, entries.Confirmed);
     }
 
-    // Goal: a member that lacks many entries gets them in parts, so that each part arrives in time.
+    // A member that lacks many entries gets them in parts, so that each part arrives in time.
     [Theory]
     [InlineData(10, 1_000, 10)]
     [InlineData(10, 300_000, 3)]
@@ -130,7 +130,6 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal(expected, member.Received);
     }
 
-    // Goal: if a message that replaces entries breaks off, the old ones do not return after a crash.
     [Fact]
     public async Task Entries_that_an_interrupted_message_replaced_are_gone_from_the_disk()
     {
@@ -154,7 +153,6 @@ public sealed class GatedLogTests : IDisposable
         Assert.Equal([1, 2, 2, 2], terms);
     }
 
-    // Goal: the log is shortened at the second snapshot at the latest, even if snapshots come after few large entries.
     [Fact]
     public void Snapshots_after_few_entries_shorten_the_log()
     {

@@ -22,7 +22,7 @@ public sealed class HandOverTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: a server gets every entry once, in order and intact, but no more at a time than the bound allows. A server that is
+    // A server gets every entry once, in order and intact, but no more at a time than the bound allows. A server that is
     // to skip an entry has no bound until then.
     [Theory]
     [InlineData(0, 2)]
@@ -43,7 +43,6 @@ public sealed class HandOverTests : IDisposable
         Assert.All(taken, static entry => Assert.True(entry.Payload.Span.SequenceEqual(ContentOf((int)entry.Index.Value))));
     }
 
-    // Goal: entries that an installed snapshot includes are not handed over, whether they were copied or not.
     [Fact]
     public async Task A_snapshot_replaces_the_entries_that_wait()
     {
@@ -55,15 +54,15 @@ public sealed class HandOverTests : IDisposable
         Assert.Equal(8UL, Assert.Single(taken).Index.Value);
     }
 
-    // Goal: the pages of committed entries are files, and do not count as memory of the process.
     [FactOn(Systems.Linux)]
     public async Task Committed_entries_leave_the_memory()
     {
         await using GatedLog log = await CommitAsync(new(static () => { }));
+        string data = Path.GetFileName(_folder.Path) + "/log/data/";
         string[] lines = await File.ReadAllLinesAsync("/proc/self/smaps");
         string[] resident =
         [
-            .. lines.Index().Where(line => line.Item.Contains(_folder.Path + "/log/data/", StringComparison.Ordinal))
+            .. lines.Index().Where(line => line.Item.Contains(data, StringComparison.Ordinal))
                 .Select(line => lines.Skip(line.Index)
                     .First(static next => next.StartsWith("Rss:", StringComparison.Ordinal))),
         ];

@@ -22,7 +22,6 @@ public sealed class LogFolderTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: whichever writes of a replacement have reached the disk, the log opens with the entries before it, and goes on.
     [Theory]
     [InlineData(3, 2)]
     [InlineData(2, 3)]
@@ -42,7 +41,7 @@ public sealed class LogFolderTests : IDisposable
         }
     }
 
-    // Goal: a folder in which an earlier release was replacing entries opens, too. It keeps no old entry after a new one.
+    // A folder in which an earlier release was replacing entries opens, too. It keeps no old entry after a new one.
     [Theory]
     [InlineData(3, 2, 0b001, true, new long[] { 1, 1, 2 })]
     [InlineData(2, 3, 0b011, true, new long[] { 1, 1, 3, 3 })]
@@ -58,7 +57,6 @@ public sealed class LogFolderTests : IDisposable
         Assert.Equal(expected, await TermsAsync(crashed));
     }
 
-    // Goal: entries that have replaced others are kept once they are acknowledged.
     [Fact]
     public async Task An_acknowledged_replacement_stays()
     {
@@ -66,7 +64,6 @@ public sealed class LogFolderTests : IDisposable
         Assert.Equal(new long[] { 1, 1, 3, 3, 3 }, await TermsAsync("after"));
     }
 
-    // Goal: an entry that may have been acknowledged is never dropped in silence, committed or not.
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
@@ -85,7 +82,6 @@ public sealed class LogFolderTests : IDisposable
             refused.Message);
     }
 
-    // Goal: damage to entries that have replaced others, and were acknowledged, is not mistaken for an interrupted replacement.
     [Fact]
     public async Task Damage_after_a_replacement_is_refused()
     {
@@ -99,7 +95,6 @@ public sealed class LogFolderTests : IDisposable
         Assert.StartsWith("entry 5 of the log", refused.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a server that has stored a snapshot of the leader drops its own entries of earlier terms after that snapshot.
     [Fact]
     public async Task Entries_that_a_snapshot_has_superseded_are_dropped()
     {
@@ -110,8 +105,6 @@ public sealed class LogFolderTests : IDisposable
         Assert.Equal((3, 4), (log.LastEntryIndex, log.LastTerm));
     }
 
-    // Goal: every file of the log has a durable name and a private mode before DotNext writes to it, on a follower and on a
-    // leader, for entries of any size, and after a restart.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -137,7 +130,6 @@ public sealed class LogFolderTests : IDisposable
             OperatingSystem.IsWindows() || File.GetUnixFileMode(file) == (UnixFileMode.UserRead | UnixFileMode.UserWrite)));
     }
 
-    // Goal: where a flush ends in the cache of the drive, that is emptied after each change, and only then.
     [Fact]
     public async Task The_cache_of_the_drive_is_emptied_after_every_change()
     {
@@ -163,7 +155,7 @@ public sealed class LogFolderTests : IDisposable
         }
     }
 
-    // Goal: the empty file of members that a crash could leave in an earlier release counts as no file.
+    // The empty file of members that a crash could leave in an earlier release counts as no file.
     [Fact]
     public void An_empty_file_of_members_can_be_written_again()
     {

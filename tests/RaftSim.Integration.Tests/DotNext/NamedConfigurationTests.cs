@@ -12,7 +12,7 @@ public sealed class NamedConfigurationTests
 
     private static readonly NamedConfiguration _first = NamedConfiguration.Empty.Next(At("a:1", "b:1"));
 
-    // Goal: until a server moves, the bytes are those of earlier releases. After that, earlier releases can still read them.
+    // Until a server moves, the bytes are those of earlier releases. After that, earlier releases can still read them.
     [Fact]
     public void Names_are_stored_only_when_they_differ_from_the_addresses()
     {
@@ -25,7 +25,7 @@ public sealed class NamedConfigurationTests
         Assert.Equal(moved.Servers.ToArray(), WireCodec.Configurations.Decode(stored).Servers.ToArray());
     }
 
-    // Goal: a server that is added at the former address of another one does not share its name, or their votes would be mixed.
+    // A server that is added at the former address of another one does not share its name, or their votes would be mixed.
     [Fact]
     public void No_two_members_have_one_name() =>
         Assert.Distinct(_first.Next(At("a:2", "b:2")).Next(At("a:2", "b:2", "a:1")).Names);

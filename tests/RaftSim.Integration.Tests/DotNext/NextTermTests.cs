@@ -11,7 +11,6 @@ public sealed class NextTermTests
 {
     private static readonly QueryRequest _read = new(new byte[] { 1 });
 
-    // Goal: a leader that is deposed while one read is being confirmed and others wait answers reads when it leads again.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_leader_that_was_deposed_during_reads_answers_reads_when_it_leads_again(string engine)
@@ -35,7 +34,6 @@ public sealed class NextTermTests
         Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: writes that wait on the followers during an election reach the new leader only when it takes them.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Writes_that_wait_for_an_election_are_answered(string engine)
@@ -65,7 +63,6 @@ public sealed class NextTermTests
         Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
     }
 
-    // Goal: the request to stand by for a transfer ends with its term. A late copy does not depose the leader of a later one.
     [Fact]
     public async Task A_late_standby_request_does_not_depose_a_later_leader()
     {

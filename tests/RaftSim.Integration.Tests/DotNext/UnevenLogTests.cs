@@ -11,7 +11,7 @@ public sealed class UnevenLogTests
 {
     private readonly FaultyNetwork _network = new(3);
 
-    // Goal: two servers of three serve, although the new leader commits nothing before the other one has fetched a snapshot.
+    // Two servers of three serve, although the new leader commits nothing before the other one has fetched a snapshot.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_majority_serves_if_its_follower_needs_a_snapshot(string engine)
@@ -31,9 +31,9 @@ public sealed class UnevenLogTests
         Assert.InRange(await WriteAsync(cluster, second), 71, long.MaxValue);
     }
 
-    // Goal: two servers of three elect a leader if one has the longer log, and the other has entries of a later term.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_majority_serves_if_the_longer_log_is_the_older_one(string engine)
     {
         using TemporaryFolder folder = new();
@@ -67,7 +67,7 @@ public sealed class UnevenLogTests
         }
     }
 
-    // Goal: a transfer waits until its target has the whole log. Without that, the target could get no vote.
+    // A transfer waits until its target has the whole log. Without that, the target could get no vote.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Leadership_moves_to_a_server_that_is_behind(string engine)

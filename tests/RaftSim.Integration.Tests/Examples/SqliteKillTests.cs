@@ -10,6 +10,8 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the SQLite example in real processes that are killed.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 {
     private const int Servers = 3;
@@ -34,7 +36,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: SIGKILL under load, of all servers at once and of single ones, neither loses nor repeats a command. Every answer
+    // SIGKILL under load, of all servers at once and of single ones, neither loses nor repeats a command. Every answer
     // counts the writes of its key, so each caller must see 1, 2, 3 and so on, and every server must end with the last value.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -116,10 +118,9 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     // Counts from now on, so that the cluster is under load when this returns.
     private async Task AwaitAnswersAsync(int count)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
         for (int left = _answers.Reader.Count + count; left > 0; left--)
         {
-            await _answers.Reader.ReadAsync(net.Token);
+            await _answers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
         }
     }
 

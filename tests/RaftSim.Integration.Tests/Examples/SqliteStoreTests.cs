@@ -9,6 +9,8 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the store of the SQLite example on its own and in the simulator.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class SqliteStoreTests
 {
     private static readonly Workload _puts = Workload.Of(
@@ -18,14 +20,14 @@ public sealed class SqliteStoreTests
         Gap = Duration.Milliseconds(200),
     };
 
-    // Goal: the example stays short enough to be read at once.
+    // The example stays short enough to be read at once.
     [Fact]
     public void The_example_has_at_most_140_lines() => Assert.InRange(
         Golden.Find("examples/sqlite", "*.cs").Sum(static file => Golden.Read($"examples/sqlite/{file}").Count('\n')),
         1,
         140);
 
-    // Goal: the example passes under all faults, and a seed gives the same run again, although the files are real.
+    // The example passes under all faults, and a seed gives the same run again, although the files are real.
     [Fact]
     public void The_example_passes_in_the_simulator_and_replays()
     {
@@ -36,7 +38,6 @@ public sealed class SqliteStoreTests
         Assert.Equal(test.Run(seeds).TraceSum, test.Run(seeds).TraceSum);
     }
 
-    // Goal: a checkpoint outside of the transaction is found, both if it comes in a later call and if it follows at once.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -54,7 +55,6 @@ public sealed class SqliteStoreTests
         Assert.Equal("state-on-disk", found?.Checker);
     }
 
-    // Goal: a snapshot keeps its state while later commands are persisted, while another one is read, and after a restore.
     [Fact]
     public void Snapshots_that_overlap_keep_their_states()
     {
@@ -88,7 +88,7 @@ public sealed class SqliteStoreTests
         Assert.Single(Directory.GetFiles(folder.Path));
     }
 
-    // Goal: SQLite rolls back automatically after some errors, even in a query. No later checkpoint may hide the lost commands.
+    // SQLite rolls back automatically after some errors, even in a query. No later checkpoint may hide the lost commands.
     [Fact]
     public void Nothing_is_stored_after_SQLite_has_rolled_back()
     {

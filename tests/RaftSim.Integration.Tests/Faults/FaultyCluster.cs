@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -11,11 +10,8 @@ namespace RaftSim.Integration.Tests.Faults;
 /// <summary>Servers on DotNext that live through a schedule of faults while callers write and read.</summary>
 internal sealed partial class FaultyCluster : IAsyncDisposable
 {
-    /// <summary>How many run at once; others wait. FsCheck starts many.</summary>
-    public const int RunsAtOnce = 6;
-
-    private static readonly SemaphoreSlim _runs = new(RunsAtOnce);
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(30);
+    // FsCheck starts many at once. One cluster with its clients keeps most of a core busy.
+    private static readonly SemaphoreSlim _runs = new(Environment.ProcessorCount);
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(20);
 
     private readonly TemporaryFolder _folder = new();
@@ -223,11 +219,11 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
 
     private async Task UntilDoneAsync(string failure, Func<Task<bool>> attempt)
     {
-        long start = Stopwatch.GetTimestamp();
+        long start = RunningTime.Clock.GetTimestamp();
         while (_history.Loss is null && !await attempt())
         {
             Assert.True(
-                Stopwatch.GetElapsedTime(start) < _patience,
+                RunningTime.Clock.GetElapsedTime(start) < Quick.SafetyNet,
                 $"{failure}: {string.Join("; ", _cluster.Servers.Select(one => one.Status))}");
             await TicksAsync(1);
         }

@@ -7,20 +7,21 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests servers with DotNext under schedules of faults, and checks the replies that callers get.</summary>
 [Counted(Arbitrary = [typeof(FaultSteps)])]
+[Collection(Exclusive.Name)]
 public sealed class ScheduleTests
 {
     private const int Small = 3;
     private const int Large = 5;
     private const int Steps = 4;
-    private const int SchedulesMax = 40;
 
-    // Goal: under any faults of servers and links, no acknowledged write is lost, no read is stale, and afterwards every
-    // server answers reads and writes again.
+    // The search ends at the first loss. It needs a race, which a slow machine wins less often.
+    private const int SchedulesMax = 400;
+
     [Property(EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
         Assert.Null(await FaultyCluster.RunAsync(isLarge ? Large : Small, steps));
 
-    // Goal: the same holds for states on disk, from which the servers continue after each crash.
+    // The same holds for states on disk, from which the servers continue after each crash.
     [Fact]
     public async Task No_schedule_loses_a_write_to_a_state_on_disk()
     {
@@ -30,11 +31,12 @@ public sealed class ScheduleTests
         Assert.All(verdicts, Assert.Null);
     }
 
-    // Goal: the schedules can detect a lost write. They do if one of the guards for DotNext's log is disabled.
+    // The schedules can detect a lost write. They do if one of the guards for DotNext's log is disabled.
     [Theory]
     [InlineData(nameof(LogGuards.Durability), Small, FaultStepKind.CrashAll)]
     [InlineData(nameof(LogGuards.Majority), Large, FaultStepKind.Corner)]
     [InlineData(nameof(LogGuards.Repeats), Small, FaultStepKind.Overtake)]
+    [Extended]
     public async Task Without_a_guard_schedules_lose_a_write(string disabled, int servers, FaultStepKind often)
     {
         Gen<FaultStep[]> schedules = FaultSteps.Make(often).ArrayOf(Steps);

@@ -4,9 +4,9 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Grpc;
 
+[Collection(Exclusive.Name)]
 public sealed class BatchWriterTests
 {
-    // Goal: items that several threads add are all written, each once, and never by two threads at a time.
     [Fact]
     public async Task Each_item_is_written_once_and_alone()
     {
@@ -37,8 +37,8 @@ public sealed class BatchWriterTests
                 // Some work, so that the writer becomes idle again and again.
                 work[thread] = Enumerable.Range(0, i % 64).Sum();
             }
-        }))).WaitAsync(Quick.SafetyNet);
-        await writer.WhenIdleAsync().WaitAsync(Quick.SafetyNet);
+        })));
+        await writer.WhenIdleAsync();
 
         Assert.True(wasAlone);
         Assert.Equal(Enumerable.Range(0, Threads * Each), written.Order());

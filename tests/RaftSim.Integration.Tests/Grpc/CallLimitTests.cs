@@ -22,7 +22,7 @@ public sealed class CallLimitTests : IDisposable
     private const int MessageBytesMax = 4 << 20;
 
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
-    private readonly CancellationTokenSource _end = new(Quick.SafetyNet);
+    private readonly CancellationTokenSource _end = new();
     private readonly FakeOperator _echo = new()
     {
         Script = request => request is ProposeRequest command ? new CommandReply(new(1), command.Payload) : null,
@@ -35,7 +35,6 @@ public sealed class CallLimitTests : IDisposable
         _end.Dispose();
     }
 
-    // Goal: a call without the right is refused before it has sent a message.
     [Theory]
     [InlineData("", "Apply Query OpenSession KeepSession CloseSession Pipeline")]
     [InlineData("an-unknown-token", "Query Pipeline")]
@@ -49,7 +48,6 @@ public sealed class CallLimitTests : IDisposable
         }
     }
 
-    // Goal: the client reports that nothing was done when its call is refused because no leader can confirm the tokens.
     [Fact]
     public async Task A_refused_call_has_done_nothing()
     {
@@ -63,7 +61,6 @@ public sealed class CallLimitTests : IDisposable
         }
     }
 
-    // Goal: unfinished messages of one token hold 32 MiB together, and a large command of another still passes.
     [Theory]
     [InlineData("Query")]
     [InlineData("Pipeline")]
@@ -90,7 +87,7 @@ public sealed class CallLimitTests : IDisposable
         await _end.CancelAsync();
     }
 
-    // Goal: a caller cannot keep its share of that memory by sending nothing more.
+    // A caller cannot keep its share of that memory by sending nothing more.
     [Fact]
     public async Task A_large_message_that_pauses_ends_its_call()
     {
@@ -104,8 +101,8 @@ public sealed class CallLimitTests : IDisposable
                 CallAsync(port, "Pipeline", "", unfinished, isComplete: false)));
     }
 
-    // Goal: calls return their memory: more bytes than any limit pass, one command after another and many at once.
     [Fact]
+    [Extended]
     public async Task Memory_is_returned()
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);
@@ -122,7 +119,6 @@ public sealed class CallLimitTests : IDisposable
         }
     }
 
-    // Goal: compression works, and the limit of a message applies to what it expands to.
     [Theory]
     [InlineData(1_000, StatusCode.OK)]
     [InlineData(2 * MessageBytesMax, StatusCode.ResourceExhausted)]
@@ -132,7 +128,6 @@ public sealed class CallLimitTests : IDisposable
         Assert.Equal(expected, await CallAsync(port, "Apply", "", Compressed(new byte[bytes]), isComplete: true));
     }
 
-    // Goal: compressed commands that wait for the server count by their true size. Thirty can wait at once.
     [Fact]
     public async Task Many_compressed_commands_can_wait()
     {
@@ -151,7 +146,6 @@ public sealed class CallLimitTests : IDisposable
         Assert.All(await Task.WhenAll(calls), status => Assert.Equal(StatusCode.OK, status));
     }
 
-    // Goal: a message that is no protobuf is refused as the caller's mistake.
     [Theory]
     [InlineData("Apply")]
     [InlineData("Pipeline")]

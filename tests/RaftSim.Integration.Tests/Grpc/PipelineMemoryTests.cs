@@ -12,12 +12,11 @@ namespace RaftSim.Integration.Tests.Grpc;
 public sealed class PipelineMemoryTests : IDisposable
 {
     private readonly CallMemory _memory = new();
-    private readonly CancellationTokenSource _ending = new(Quick.SafetyNet);
+    private readonly CancellationTokenSource _ending = new();
     private readonly Caller _caller = new();
 
     public void Dispose() => _ending.Dispose();
 
-    // Goal: a batch of two million requests is parsed only as far as they can start, and the end of the call frees all.
     [Fact]
     public async Task A_batch_is_parsed_as_its_requests_start()
     {
@@ -34,7 +33,7 @@ public sealed class PipelineMemoryTests : IDisposable
         Assert.Equal(0, _memory.Requests.Held);
     }
 
-    // Goal: answers that find no room are replaced by errors, so small queries cannot pile up large answers.
+    // Answers that find no room are replaced by errors, so small queries cannot pile up large answers.
     [Fact]
     public async Task Unread_answers_are_bounded()
     {
@@ -48,7 +47,6 @@ public sealed class PipelineMemoryTests : IDisposable
         Assert.Equal(0, _memory.Replies.Held);
     }
 
-    // Goal: while other calls hold all memory for requests, a pipeline goes on with one request at a time.
     [Fact]
     public async Task A_pipeline_continues_when_memory_is_short()
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
@@ -14,7 +15,6 @@ namespace RaftSim.Integration.Tests.Grpc;
 /// <summary>Tests servers that are used from another process.</summary>
 public sealed class RemoteServerTests
 {
-    // Goal: a session over gRPC applies every command once while leaders are killed, as one in the servers' process does.
     [Fact]
     public async Task Every_command_is_applied_once_while_leaders_die()
     {
@@ -45,11 +45,10 @@ public sealed class RemoteServerTests
         }
     }
 
-    // Goal: every reply reaches its own caller, in whatever order the server answers and however many callers there are.
     [Fact]
     public async Task Every_caller_gets_its_own_reply()
     {
-        await using ServerHost host = Quick.Alone(new EchoMachine());
+        await using ServerHost host = Quick.Alone(Echo(), Quick.NoRequestTimeout);
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
@@ -59,13 +58,12 @@ public sealed class RemoteServerTests
             .. Enumerable.Range(0, 3_000).Select(number => port.Remote.RequestAsync(Echo(number, 100))),
             .. Enumerable.Range(3_000, 12).Select(number => port.Remote.RequestAsync(Echo(number, Limits.CommandBytesMax))),
         ];
-        await Task.WhenAll(replies).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(replies);
 
         Assert.All(replies.Index(), reply =>
             Assert.Equal(reply.Index, BitConverter.ToInt32(Assert.IsType<CommandReply>(reply.Item.Result).Result.Span)));
     }
 
-    // Goal: refusals arrive with their kind and text.
     [Fact]
     public async Task A_refusal_names_the_value_and_the_rule()
     {
@@ -88,7 +86,7 @@ public sealed class RemoteServerTests
         Assert.Throws<ArgumentException>(() => new RemoteServer("10.0.0.1:4650"));
     }
 
-    // Goal: for a caller, a server that has stopped behind its open port is like a cluster without a leader: nothing was done,
+    // For a caller, a server that has stopped behind its open port is like a cluster without a leader: nothing was done,
     // and another attempt may succeed.
     [Fact]
     public async Task A_server_that_has_stopped_may_be_asked_again()
@@ -104,11 +102,10 @@ public sealed class RemoteServerTests
         Assert.Equal(StatusCode.Unavailable, call.StatusCode);
     }
 
-    // Goal: an answer that is too large to be sent fails alone. The other requests of the connection are answered.
     [Fact]
     public async Task An_answer_that_is_too_large_fails_alone()
     {
-        await using ServerHost host = Quick.Alone(new EchoMachine());
+        await using ServerHost host = Quick.Alone(Echo());
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         Task<ServerReply> large = port.Remote.RequestAsync(new QueryRequest(default));
@@ -119,7 +116,6 @@ public sealed class RemoteServerTests
         Assert.IsType<CommandReply>(await small.WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: an open connection does not keep a web server from stopping, however long it would wait for its callers.
     [Fact]
     public async Task A_web_server_stops_while_a_client_is_connected()
     {
@@ -134,8 +130,6 @@ public sealed class RemoteServerTests
         await app.StopAsync().WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: when the connection is lost, only writes that may have been carried out have an unknown outcome. The next
-    // request connects again.
     [Fact]
     public async Task A_lost_connection_ends_requests_with_the_correct_outcome()
     {
@@ -167,20 +161,12 @@ public sealed class RemoteServerTests
         return new(command);
     }
 
-    private sealed class EchoMachine : IStateMachine
+    // Query results are too long for a message.
+    private static StubStateMachine Echo() => new()
     {
-        public void Apply(in AppliedEntry entry, System.Buffers.IBufferWriter<byte> result)
-        {
-            entry.Payload.Span.CopyTo(result.GetSpan(entry.Payload.Length));
-            result.Advance(entry.Payload.Length);
-        }
-
-        public void Query(ReadOnlyMemory<byte> query, System.Buffers.IBufferWriter<byte> result)
-        {
-            result.GetSpan(Limits.MessageBytesMax);
-            result.Advance(Limits.MessageBytesMax);
-        }
-    }
+        OnApply = static (entry, result) => result.Write(entry.Payload.Span),
+        OnQuery = static (_, result) => result.Write(new byte[Limits.MessageBytesMax]),
+    };
 
     // Gets a write and a read, and answers neither.
     private sealed class Silent : IOperator

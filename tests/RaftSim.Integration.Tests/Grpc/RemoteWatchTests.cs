@@ -18,7 +18,6 @@ public sealed class RemoteWatchTests
 {
     private const string Reader = "a-reader-with-more-than-16-characters";
 
-    // Goal: a remote reader gets earlier and later events, waits for an index, and learns when it has lost events.
     [Fact]
     public async Task A_remote_reader_gets_what_a_local_one_gets()
     {
@@ -38,11 +37,14 @@ public sealed class RemoteWatchTests
         Assert.Equal(RaftRequestError.EventsLost, (await FailureOfAsync(ReadAsync(raft, second, 1))).Error);
 
         Assert.False(later.IsCompleted);
-        await Task.WhenAll(Enumerable.Range(0, 1_000).Select(_ => raft.ApplyAsync(NewsMachine.Tell(events: 0))));
+        for (int batch = 0; batch < 10; batch++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(NewsMachine.Tell(events: 0))));
+        }
+
         await later.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: both calls need operator:read.
     [Theory]
     [InlineData("", false)]
     [InlineData(Reader, true)]
@@ -66,7 +68,6 @@ public sealed class RemoteWatchTests
         }
     }
 
-    // Goal: more readers than one connection carries all reach the server, and delay no write. Their token ends them.
     [Fact]
     public async Task Many_readers_delay_no_write()
     {
@@ -92,7 +93,6 @@ public sealed class RemoteWatchTests
         }
     }
 
-    // Goal: a reader neither keeps a web server from stopping nor outlives its client, and may continue elsewhere.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -110,7 +110,6 @@ public sealed class RemoteWatchTests
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(reader)).Error);
     }
 
-    // Goal: a server without these calls is named, and the reader is not told to try again.
     [Fact]
     public async Task An_older_server_is_named()
     {

@@ -15,7 +15,6 @@ public sealed class StateMachineCallTests
     private const string Reader = "a-reader-with-more-than-16-characters";
     private const string Writer = "a-writer-with-more-than-16-characters";
 
-    // Goal: a generated client applies commands, queries the state machine and uses a session, with one call each.
     [Fact]
     public async Task Each_request_is_one_call()
     {
@@ -40,7 +39,6 @@ public sealed class StateMachineCallTests
         Assert.Equal(StatusCode.Aborted, await StatusOfAsync(client.ApplyAsync(five)));
     }
 
-    // Goal: the status of a failed call says whether anything may have been done.
     [Theory]
     [InlineData(ServerErrorKind.NoLeader, StatusCode.Unavailable)]
     [InlineData(ServerErrorKind.NotReady, StatusCode.Unavailable)]
@@ -54,7 +52,6 @@ public sealed class StateMachineCallTests
         Assert.Equal(new Status(status, "why"), new Status(failure.StatusCode, failure.Status.Detail));
     }
 
-    // Goal: with access control, a query needs operator:read and a command operator:write, in single calls and in a pipeline.
     [Theory]
     [InlineData("", false, false)]
     [InlineData(Reader, true, false)]

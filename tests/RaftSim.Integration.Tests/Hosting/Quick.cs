@@ -42,6 +42,9 @@ internal static class Quick
     public static void KeepDeadServers(RaftServerOptions options) =>
         options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
 
+    /// <summary>For tests that queue so many requests that the last one waits for the machine's speed.</summary>
+    public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
+
     /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
     public static async Task<LocalCluster> StartAsync(
         int servers = 3,
@@ -101,10 +104,25 @@ internal static class Quick
         return last;
     }
 
-    /// <summary>Runs code that blocks on a thread of its own.</summary>
+    /// <summary>Runs code that blocks or computes on a thread of its own, without a time limit.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     public static Task<T> OnThreadAsync<T>(Func<T> work) => Task.Factory
-        .StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).WaitAsync(SafetyNet);
+        .StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Retries an attempt, which must wait by itself, for as long as it has a transient result.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> attempt, Func<T, bool> isTransient)
+    {
+        using CancellationTokenSource net = new(SafetyNet);
+        while (true)
+        {
+            T result = await attempt();
+            if (!isTransient(result) || net.IsCancellationRequested)
+            {
+                return result;
+            }
+        }
+    }
 
     // Checks after every event of the cluster until the result is there. Also checks as often as autopilot computes a
     // state, because that raises no event.

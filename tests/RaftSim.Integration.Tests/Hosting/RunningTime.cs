@@ -2,7 +2,8 @@ namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>
 /// Virtual time for real servers: it follows real time while this process runs, and stands still while the process or its thread
-/// pool does not. So no pause can expire a timeout, however long it is. The wall clock is the real one.
+/// pool does not. So no pause can expire a timeout, however long it is. Each reading is later than the one before, so no
+/// measured duration is zero. The wall clock is the real one.
 /// </summary>
 internal sealed class RunningTime : TimeProvider
 {
@@ -11,7 +12,11 @@ internal sealed class RunningTime : TimeProvider
     // The time can get this far ahead of the last beat. It is well below the shortest timeout of a test.
     private static readonly long _aheadMax = System.TimestampFrequency / 10;
 
+    // One tick of a TimeSpan.
+    private static readonly long _step = Math.Max(1, System.TimestampFrequency / TimeSpan.TicksPerSecond);
+
     private readonly ITimer _heart;
+    private long _reading;
     private Beat _last = new(System.GetTimestamp(), 0);
 
     private RunningTime()
@@ -24,7 +29,18 @@ internal sealed class RunningTime : TimeProvider
     public static RunningTime Clock { get; } = new();
 
     /// <inheritdoc/>
-    public override long GetTimestamp() => Volatile.Read(ref _last).At(System.GetTimestamp());
+    public override long GetTimestamp()
+    {
+        while (true)
+        {
+            long previous = Volatile.Read(ref _reading);
+            long next = Math.Max(previous + _step, Volatile.Read(ref _last).At(System.GetTimestamp()));
+            if (Interlocked.CompareExchange(ref _reading, next, previous) == previous)
+            {
+                return next;
+            }
+        }
+    }
 
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)

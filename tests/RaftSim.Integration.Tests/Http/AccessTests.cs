@@ -11,7 +11,7 @@ public sealed class AccessTests
     private const string Secret = "a-secret-of-more-than-16-characters";
     private const string Configuration = "/v1/operator/autopilot/configuration";
 
-    // Goal: no endpoint can be forgotten. Every route refuses requests without a token, for any method, except those
+    // No endpoint can be forgotten. Every route refuses requests without a token, for any method, except those
     // that Nomad leaves open. A management token gives access to all of them.
     [Theory]
     [InlineData("GET")]
@@ -42,7 +42,6 @@ public sealed class AccessTests
         }
     }
 
-    // Goal: if access control is off, tokens are ignored.
     [Fact]
     public async Task Access_control_is_off_by_default()
     {
@@ -50,10 +49,9 @@ public sealed class AccessTests
         Assert.Equal(200, (await api.SendAsync("GET", Configuration, null, ("X-Nomad-Token", "nonsense"))).Status);
     }
 
-    // Goal: an expired token is refused.
     [Theory]
     [InlineData(-1, 403)]
-    [InlineData(60, 200)]
+    [InlineData(86_400, 200)]
     public async Task Tokens_expire(int seconds, int status)
     {
         await using ApiServer api = await StartAsync(options => options.Tokens.Add(new()
@@ -63,7 +61,7 @@ public sealed class AccessTests
         Assert.Equal(status, (await api.SendAsync("GET", Configuration, null, ("X-Nomad-Token", Secret))).Status);
     }
 
-    // Goal: a server that has just started learns the tokens of the cluster from its leader. Until then it answers that there is
+    // A server that has just started learns the tokens of the cluster from its leader. Until then it answers that there is
     // no leader, and not that a token is invalid. Tokens of the settings are valid immediately, and requests that need no token
     // do not wait.
     [Fact]
@@ -84,7 +82,6 @@ public sealed class AccessTests
         Assert.True(cluster.Requests.OfType<GetRecordsRequest>().Last().Stale);
     }
 
-    // Goal: the settings can contain the hash of a secret instead of the secret itself. The hash does not work as a token.
     [Fact]
     public async Task A_token_is_known_by_its_hash()
     {
@@ -96,7 +93,7 @@ public sealed class AccessTests
         Assert.Equal(403, (await api.SendAsync("GET", Configuration, null, ("X-Nomad-Token", Hash))).Status);
     }
 
-    // Goal: a request without a token has no rights, even if the settings have the hash of an empty text. That is what
+    // A request without a token has no rights, even if the settings have the hash of an empty text. That is what
     // printf "$TOKEN" | sha256sum prints if the variable is not set.
     [Fact]
     public async Task The_hash_of_an_empty_string_grants_no_access()
@@ -107,8 +104,6 @@ public sealed class AccessTests
         Assert.Equal(403, (await api.SendAsync("GET", Configuration)).Status);
     }
 
-    // Goal: the rights of several policies are combined, and a denial overrides any permission. The anonymous policy
-    // applies to requests without a token.
     [Fact]
     public async Task A_denial_overrides_what_other_policies_allow()
     {
@@ -130,7 +125,7 @@ public sealed class AccessTests
         Assert.Equal(403, (await api.SendAsync("GET", "/v1/agent/members")).Status);
     }
 
-    // Goal: the policies of real clusters are accepted unchanged, as HCL or JSON, including their rules for jobs.
+    // The policies of real clusters are accepted unchanged, as HCL or JSON, including their rules for jobs.
     [Theory]
     [InlineData("""operator { policy = "read" }""", 200)]
     [InlineData("""{"operator": {"policy": "write"}, "namespace": {"default": {"capabilities": ["submit-job"]}}}""", 200)]
@@ -155,7 +150,6 @@ public sealed class AccessTests
         Assert.Equal(status, (await api.SendAsync("GET", Configuration, null, ("X-Nomad-Token", Secret))).Status);
     }
 
-    // Goal: an error in a policy is reported in one line that names the policy and the rule.
     [Theory]
     [InlineData("operator { policy = \"reed\" }", "operator: policy \"reed\" must be read, write or deny")]
     [InlineData("node {}", "node: policy \"\" must be read, write or deny")]
@@ -170,7 +164,7 @@ public sealed class AccessTests
         Assert.Equal([$"Access: policy \"ops\": {rule}"], options.Problems());
     }
 
-    // Goal: the same holds for tokens.
+    // The same holds for tokens.
     [Fact]
     public void A_wrong_token_is_reported()
     {

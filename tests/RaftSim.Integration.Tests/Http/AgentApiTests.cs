@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Tests the first requests of clients. Source: the formats that Nomad's clients parse.</summary>
 public sealed class AgentApiTests
 {
-    // Goal: each response has exactly the body that clients parse.
+    // Each response has exactly the body that clients parse.
     [Theory]
     [InlineData("/v1/status/leader", "\"127.0.0.1:4647\"")]
     [InlineData("/v1/status/peers", "[\"127.0.0.1:4647\",\"127.0.0.1:4657\"]")]
@@ -26,7 +26,6 @@ public sealed class AgentApiTests
         Assert.Equal((200, body, "application/json"), (reply.Status, reply.Text, reply.ContentType));
     }
 
-    // Goal: without a leader, its address is unknown. The reply is an error, or an empty address with "stale".
     [Fact]
     public async Task Without_a_leader_there_is_no_address()
     {
@@ -39,7 +38,7 @@ public sealed class AgentApiTests
             (500, "{\"client\":{\"ok\":false,\"message\":\"client not enabled\"}}"), (reply.Status, reply.Text));
     }
 
-    // Goal: a client that watches the list of nodes gets its next answer only after the time that it wants to wait.
+    // A client that watches the list of nodes gets its next answer only after the time that it wants to wait.
     [Fact]
     public async Task A_watch_of_nodes_waits()
     {
@@ -59,7 +58,7 @@ public sealed class AgentApiTests
         Assert.True(time.GetUtcNow() - start >= TimeSpan.FromMinutes(4));
     }
 
-    // Goal: the server names itself and its region where Nomad's clients look for them.
+    // The server names itself and its region where Nomad's clients look for them.
     [Fact]
     public async Task A_server_describes_itself()
     {
@@ -70,7 +69,7 @@ public sealed class AgentApiTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a member has the format that clients parse: numbers are numbers, and tags are texts. Clients recognize the
+    // A member has the format that clients parse: numbers are numbers, and tags are texts. Clients recognize the
     // leader by its address and port tag.
     [Fact]
     public async Task A_member_has_the_shape_that_clients_parse()
@@ -89,7 +88,6 @@ public sealed class AgentApiTests
             reply.Text);
     }
 
-    // Goal: the statistics of every server are up to date, and change with the state of the cluster.
     [Fact]
     public async Task Statistics_follow_the_cluster()
     {
@@ -127,7 +125,7 @@ public sealed class AgentApiTests
         Assert.Equal("{\"server\":{\"ok\":false,\"message\":\"no leader\"}}", health.Text);
     }
 
-    // Goal: the metrics are up to date, as JSON and in the Prometheus format, and have the names that dashboards expect.
+    // The metrics are up to date, as JSON and in the Prometheus format, and have the names that dashboards expect.
     // A server that leads no longer shows no figures of autopilot.
     [Fact]
     public async Task Metrics_follow_the_cluster()

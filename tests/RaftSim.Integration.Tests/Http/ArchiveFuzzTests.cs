@@ -9,6 +9,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// Gives damaged archives to the code that restores and inspects them. Each layer is damaged inside intact outer ones, because
 /// their checksums would stop nearly everything.
 /// </summary>
+[Collection(Exclusive.Name)]
 public sealed class ArchiveFuzzTests
 {
     private const int BlockBytes = 512;
@@ -20,26 +21,24 @@ public sealed class ArchiveFuzzTests
     // The multiple refers to the bytes without compression. What the test itself needs to pack them is included.
     private static readonly Fuzz _fuzz = new(BytesPerByte: 100, FixedBytes: 2 << 20) { Count = 1_500 };
 
-    // Goal: damaged compression gives one line.
     [Fact]
     public void Any_file_gives_a_state_or_a_one_line_error() => _fuzz.Bytes([_archive], Read);
 
-    // Goal: no header of the tar, with whatever type and size, reserves memory or throws anything else.
     [Fact]
     public void Any_tar_gives_a_state_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Bytes(
         [Archives.TarOf(_meta, _state), Archives.TarOf(_meta, _state, format: TarEntryFormat.Pax)],
         tar => Read(Archives.Gzip(WithChecksums(tar))));
 
-    // Goal: the same for meta.json.
+    // The same for meta.json.
     [Fact]
     public void Any_description_gives_a_state_or_a_one_line_error() => _fuzz.Json(
         [Encoding.UTF8.GetString(_meta)], meta => Read(Archives.Of(Encoding.UTF8.GetBytes(meta), _state)));
 
-    // Goal: the same for state.bin, in which the manifest and each session claim a length.
+    // The same for state.bin, in which the manifest and each session claim a length.
     [Fact]
     public void Any_state_gives_a_state_or_a_one_line_error() => _fuzz.Bytes([_state], state => Read(Of(state)));
 
-    // Goal: the headers of tar that extend the next one claim a size, which reserves nothing.
+    // The headers of tar that extend the next one claim a size, which reserves nothing.
     [Theory]
     [InlineData('x')]
     [InlineData('g')]
@@ -53,7 +52,6 @@ public sealed class ArchiveFuzzTests
         RequireCheapRefusal(Archives.Gzip(WithChecksums(tar)), 2 << 20);
     }
 
-    // Goal: the lengths of the manifest and of a session reserve nothing.
     [Theory]
     [InlineData(true, 60 << 20)]
     [InlineData(false, 1 << 30)]
@@ -67,7 +65,7 @@ public sealed class ArchiveFuzzTests
         RequireCheapRefusal(Of(state), 2 << 20);
     }
 
-    // Goal: a small archive that expands to millions of empty records, answers or sessions is refused before they are parsed.
+    // A small archive that expands to millions of empty records, answers or sessions is refused before they are parsed.
     [Theory]
     [InlineData("records")]
     [InlineData("answers")]

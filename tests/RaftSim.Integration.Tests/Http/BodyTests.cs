@@ -35,7 +35,6 @@ public sealed class BodyTests
         ],
     };
 
-    // Goal: each body has its documented fields in their order, compact and indented.
     [Theory]
     [InlineData(RaftPath, 3, "raft-configuration")]
     [InlineData(ConfigPath, 1, "autopilot-configuration")]
@@ -48,7 +47,7 @@ public sealed class BodyTests
         await Check(api, path, 200, name);
     }
 
-    // Goal: an unhealthy cluster has the same body with status 429. Servers are ordered by id, and times are rounded to seconds.
+    // An unhealthy cluster has the same body with status 429. Servers are ordered by id, and times are rounded to seconds.
     [Fact]
     public async Task Unhealthy_body_is_as_recorded()
     {
@@ -57,7 +56,7 @@ public sealed class BodyTests
         await Check(api, HealthPath, 429, "autopilot-health-unhealthy");
     }
 
-    // Goal: before the first state, the lists are empty. Source: Nomad's reply at that time.
+    // Before the first state, the lists are empty. Source: Nomad's reply at that time.
     [Fact]
     public async Task Health_before_the_first_state_is_not_healthy()
     {
@@ -69,7 +68,7 @@ public sealed class BodyTests
         await Check(api, HealthPath, 429, "autopilot-health-before-first-state");
     }
 
-    // Goal: zones, read replicas and upgrades have the format of Nomad's Enterprise edition, where empty lists are
+    // Zones, read replicas and upgrades have the format of Nomad's Enterprise edition, where empty lists are
     // null. A cluster without any of these features has none of the additional fields, even if it reports an idle
     // upgrade. Source: Nomad HTTP API, "Read Health".
     [Fact]
@@ -98,7 +97,7 @@ public sealed class BodyTests
         Assert.Equal("""{"FailureTolerance":0,"Healthy":false,"Leader":"","Servers":null,"Voters":[]}""", plain.Text);
     }
 
-    // Goal: missing values are null, every state and kind has a name, times are exact, and special characters are preserved.
+    // Missing values are null, every state and kind has a name, times are exact, and special characters are preserved.
     [Fact]
     public async Task Odd_explanations_are_as_recorded()
     {
@@ -121,7 +120,7 @@ public sealed class BodyTests
         await Check(api, ExplainPath, 200, "autopilot-explanation-odd");
     }
 
-    // Goal: an empty list of servers is null, and special characters are preserved.
+    // An empty list of servers is null, and special characters are preserved.
     [Fact]
     public async Task Odd_raft_configurations_are_as_recorded()
     {
@@ -136,7 +135,7 @@ public sealed class BodyTests
         Assert.Equal(Odd, body.RootElement.GetProperty("Servers")[0].GetProperty("ID").GetString());
     }
 
-    // Goal: durations are written as Go's text, with an unescaped micro sign.
+    // Durations are written as Go's text, with an unescaped micro sign.
     [Fact]
     public async Task Odd_autopilot_configuration_is_as_recorded()
     {
@@ -153,7 +152,6 @@ public sealed class BodyTests
         await Check(api, ConfigPath, 200, "autopilot-configuration-odd");
     }
 
-    // Goal: "pretty" with any value except exactly 0 requests indented JSON, which ends with one newline. The first value counts.
     [Theory]
     [InlineData("pretty", true)]
     [InlineData("pretty=", true)]
@@ -176,7 +174,6 @@ public sealed class BodyTests
         Assert.Equal("Invalid method", (await api.SendAsync("POST", $"{ConfigPath}?{query}")).Text);
     }
 
-    // Goal: Leader and Voter depend on the server's state in Raft, and SerfStatus depends on NodeStatus.
     [Fact]
     public async Task Health_reports_the_leader_and_the_voters()
     {

@@ -11,7 +11,6 @@ public sealed class CompressionTests
 {
     private const string Config = "/v1/operator/autopilot/configuration";
 
-    // Goal: the first token that is exactly gzip or deflate is used, and all others are ignored.
     [Theory]
     [InlineData("gzip", "gzip")]
     [InlineData("deflate", "deflate")]
@@ -38,7 +37,6 @@ public sealed class CompressionTests
         Assert.Equal(plain, Decode(reply));
     }
 
-    // Goal: errors and tiny bodies are compressed, too, and an empty body becomes an empty compressed stream.
     [Theory]
     [InlineData("GET", "/v1/operator/raft/configuration?index=x", 400, "Invalid index")]
     [InlineData("PUT", "/v1/operator/raft/configuration", 405, "")]
@@ -58,7 +56,7 @@ public sealed class CompressionTests
         }
     }
 
-    // Goal: the reply to a removed peer has an empty body, which has 23 bytes when compressed, as in Go.
+    // The reply to a removed peer has an empty body, which has 23 bytes when compressed, as in Go.
     [Fact]
     public async Task Empty_success_becomes_an_empty_stream()
     {
@@ -69,7 +67,6 @@ public sealed class CompressionTests
         Assert.Equal("", Decode(reply));
     }
 
-    // Goal: the reply to a request for a connection upgrade is not compressed.
     [Fact]
     public async Task Nothing_is_compressed_when_an_upgrade_is_asked_for()
     {

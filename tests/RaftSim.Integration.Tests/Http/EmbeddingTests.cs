@@ -12,7 +12,6 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Tests the API inside a program with its own endpoints and conventions.</summary>
 public sealed class EmbeddingTests
 {
-    // Goal: the program's own endpoints, wrong methods and unknown paths are answered by ASP.NET as before.
     [Fact]
     public async Task Own_endpoints_stay_as_they_are()
     {
@@ -44,7 +43,6 @@ public sealed class EmbeddingTests
         Assert.Equal("mine", await client.GetStringAsync("/v1/operator/raft/mine"));
     }
 
-    // Goal: the program's conventions do not affect the API's paths, which keep their own bodies, status 405 and compression.
     [Fact]
     public async Task Our_paths_follow_Nomad_inside_another_program()
     {
@@ -74,7 +72,6 @@ public sealed class EmbeddingTests
         Assert.Single(cluster.Requests);
     }
 
-    // Goal: the API can be mapped below a prefix.
     [Fact]
     public async Task Api_can_be_put_below_a_prefix()
     {
@@ -89,7 +86,6 @@ public sealed class EmbeddingTests
         Assert.Equal((404, ""), ((int)bare.StatusCode, await bare.Content.ReadAsStringAsync()));
     }
 
-    // Goal: the page offers variables only if its own group serves them.
     [Theory]
     [InlineData("/nomad", "../v1/")]
     [InlineData("/other", "")]
@@ -105,7 +101,7 @@ public sealed class EmbeddingTests
         Assert.Contains($"\"Variables\":\"{root}\"", await client.GetStringAsync("/nomad/ui/state"), StringComparison.Ordinal);
     }
 
-    // Goal: the live page exists only if the program maps it. It can be below a prefix, which its links then include.
+    // The live page exists only if the program maps it. It can be below a prefix, which its links then include.
     [Fact]
     public async Task Page_can_be_put_below_a_prefix()
     {
@@ -120,7 +116,6 @@ public sealed class EmbeddingTests
         Assert.Equal(404, (int)bare.StatusCode);
     }
 
-    // Goal: a convention applies to every endpoint of the API, and to no other endpoint.
     [Fact]
     public async Task Api_can_be_bound_to_a_host_name()
     {
@@ -140,7 +135,6 @@ public sealed class EmbeddingTests
         }
     }
 
-    // Goal: one program can have several servers, each with its own API.
     [Fact]
     public async Task Two_servers_can_be_served_by_one_program()
     {
@@ -156,7 +150,6 @@ public sealed class EmbeddingTests
         Assert.StartsWith("{\"FailureTolerance\":1,", three, StringComparison.Ordinal);
     }
 
-    // Goal: a missing registration is reported in plain words at the start, and not at the first request.
     [Fact]
     public async Task Missing_server_is_reported_at_once()
     {
@@ -167,7 +160,6 @@ public sealed class EmbeddingTests
         Assert.EndsWith("MapOperatorPage.", fault.Message, StringComparison.Ordinal);
     }
 
-    // Goal: if a caller disconnects, its request is cancelled without an error.
     [Fact]
     public async Task A_caller_that_disconnects_cancels_the_request()
     {
@@ -182,7 +174,6 @@ public sealed class EmbeddingTests
         await server.Cancelled.Task;
     }
 
-    // Goal: other endpoints of the program, for example with JSON, keep their own format.
     [Fact]
     public async Task Json_endpoints_of_the_program_keep_their_format()
     {

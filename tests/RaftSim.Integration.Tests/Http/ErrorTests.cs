@@ -5,7 +5,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Tests the replies to requests for which the cluster has no result.</summary>
 public sealed class ErrorTests
 {
-    // Goal: every kind of failure has status 500 and its text, with a prefix if another server reported it. Source:
+    // Every kind of failure has status 500 and its text, with a prefix if another server reported it. Source:
     // Nomad's forwarding. An unknown outcome must never look like a refusal.
     [Theory]
     [InlineData(ServerErrorKind.Refused, "need at least one voter", false, "need at least one voter")]

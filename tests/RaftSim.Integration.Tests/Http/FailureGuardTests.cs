@@ -9,7 +9,7 @@ public sealed class FailureGuardTests
 {
     private const string Failed = "the server failed to handle the request (InvalidOperationException); its log has the cause";
 
-    // Goal: an exception on any route becomes one line that does not disclose its text, and the log has the cause.
+    // An exception on any route becomes one line that does not disclose its text, and the log has the cause.
     [Theory]
     [InlineData("GET", Failed)]
     [InlineData("PUT", "outcome unknown: " + Failed)]
@@ -38,7 +38,6 @@ public sealed class FailureGuardTests
         Assert.NotEqual(0, failures);
     }
 
-    // Goal: an error is never empty, has no control characters, and keeps its beginning and its end if it is too long.
     [Theory]
     [InlineData("", 1, "^the request failed: Refused$")]
     [InlineData("a\nb\u001b", 1, @"^a\\nb\\x1b$")]

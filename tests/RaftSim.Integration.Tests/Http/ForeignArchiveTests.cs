@@ -17,7 +17,6 @@ public sealed class ForeignArchiveTests
         """{"Version":1,"ID":"2-11-1798270000000","Index":11,"Term":2,"Peers":"ka4xMjcuMC4wLjE6NDY0Nw==","Configuration":"""
         + """{"Servers":[{"Suffrage":0,"ID":"n1","Address":"127.0.0.1:4647"}]},"ConfigurationIndex":1,"Size":3}""" + "\n");
 
-    // Goal: restore and inspect name the true cause for an intact archive of Nomad, whose checksums come in either order.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -36,7 +35,7 @@ public sealed class ForeignArchiveTests
             await InProcess.FailAsync(folder.Path, null, "operator", "snapshot", "inspect", "a.snap"));
     }
 
-    // Goal: a new archive has a text where Nomad needs an object, and still has the version that earlier releases restore.
+    // A new archive has a text where Nomad needs an object, and still has the version that earlier releases restore.
     [Fact]
     public async Task A_new_archive_cannot_be_decoded_by_Nomad()
     {
@@ -47,7 +46,6 @@ public sealed class ForeignArchiveTests
         Assert.Equal(2, meta.RootElement.GetProperty("Format").GetInt32());
     }
 
-    // Goal: an archive of a later format is refused by its number, and the order of the checksums does not matter.
     [Theory]
     [InlineData(2, 200, "")]
     [InlineData(3, 500, "failed to restore from snapshot: it has format 3, but this program supports 1 to 2")]

@@ -8,6 +8,7 @@ using RaftSim.Http.Nomad;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Gives damaged input to the readers of Go's formats.</summary>
+[Collection(Exclusive.Name)]
 public sealed class GoFuzzTests
 {
     private static readonly string[] _bodies =
@@ -16,7 +17,7 @@ public sealed class GoFuzzTests
         """ { "minquorum" : 3, "ModifyIndex": null, "other": [1.5e-3, -0, {"a": "\"}\u00e9\n"}, [], false], "": {} } rest""",
     ];
 
-    // Goal: any body gives settings or one line, with at most 200 bytes of memory for each byte.
+    // Any body gives settings or one line, with at most 200 bytes of memory for each byte.
     [Fact]
     public void Any_body_gives_settings_or_a_one_line_error()
     {
@@ -28,7 +29,6 @@ public sealed class GoFuzzTests
             AutopilotConfigurationPayload.TryDecode(body, out _, out string error) ? null : ErrorText.OneLine(error);
     }
 
-    // Goal: an object ends where an independent reader of JSON finds its end, and is refused if that reader refuses it.
     [Fact]
     public void The_syntax_check_agrees_with_another_parser()
     {
@@ -40,7 +40,7 @@ public sealed class GoFuzzTests
         }
     }
 
-    // Goal: any query gives parameters or one line, with at most 200 bytes of memory for each character.
+    // Any query gives parameters or one line, with at most 200 bytes of memory for each character.
     [Fact]
     public void Any_query_gives_parameters_or_a_one_line_error() => new Fuzz(BytesPerByte: 200, FixedBytes: 16 << 10).Texts(
         [

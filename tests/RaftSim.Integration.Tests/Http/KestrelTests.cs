@@ -30,7 +30,6 @@ public sealed class KestrelTests : IAsyncLifetime
         await _app.DisposeAsync();
     }
 
-    // Goal: a reply has exactly the documented headers: no Server, no Allow, one Vary, and a length.
     [Theory]
     [InlineData("GET " + ConfigPath, "200 OK", "Content-Type: application/json", ConfigBody)]
     [InlineData("POST " + ConfigPath, "404 Not Found", TextType, "Invalid method")]
@@ -60,7 +59,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Equal(body, text);
     }
 
-    // Goal: HEAD is not treated as GET. It gets the headers of a refusal without a body.
     [Theory]
     [InlineData(ConfigPath, "404 Not Found", 14)]
     [InlineData("/v1/operator/raft/peer", "404 Not Found", 14)]
@@ -74,7 +72,7 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Empty(_cluster.Requests);
     }
 
-    // Goal: bodies that are missing, empty, incorrectly encoded or not JSON have different errors. Source: Nomad's
+    // Bodies that are missing, empty, incorrectly encoded or not JSON have different errors. Source: Nomad's
     // decodeBody, Go net/http.
     [Theory]
     [InlineData("", "", "Request body is empty")]
@@ -93,7 +91,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Empty(_cluster.Requests);
     }
 
-    // Goal: a valid body is accepted with or without chunks, and with any content type.
     [Theory]
     [InlineData("Transfer-Encoding: chunked\r\n", "1\r\n{\r\n1\r\n}\r\n0\r\n\r\n")]
     [InlineData("Content-Length: 2\r\nContent-Type: text/plain\r\n", "{}")]
@@ -107,7 +104,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Equal(("HTTP/1.1 200 OK", "true"), (head, text));
     }
 
-    // Goal: a body that is too large is refused with a specific status and a clear text.
     [Fact]
     public async Task Huge_body_is_refused()
     {
@@ -118,7 +114,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Equal("Error parsing autopilot config: Request body is larger than 1048576 bytes", text);
     }
 
-    // Goal: replies are compressed on a real connection, also if the request repeats the header line.
     [Theory]
     [InlineData("Accept-Encoding: gzip\r\n", "gzip")]
     [InlineData("accept-encoding: br\r\nAccept-Encoding: deflate\r\n", "deflate")]
@@ -134,7 +129,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Contains("Vary: Accept-Encoding", headers, StringComparer.Ordinal);
     }
 
-    // Goal: one connection can be used for many requests, even after refused bodies.
     [Fact]
     public async Task Connection_is_kept()
     {
@@ -148,7 +142,7 @@ public sealed class KestrelTests : IAsyncLifetime
         }
     }
 
-    // Goal: if the port is in use, the start fails with an error that the caller can show, and prints nothing itself.
+    // If the port is in use, the start fails with an error that the caller can show, and prints nothing itself.
     [Fact]
     public async Task Port_in_use_fails_the_start()
     {
@@ -157,7 +151,6 @@ public sealed class KestrelTests : IAsyncLifetime
         Assert.Contains("address already in use", fault.Message, StringComparison.OrdinalIgnoreCase);
     }
 
-    // Goal: only an IP address with a port is accepted, and no text that merely resembles one.
     [Theory]
     [InlineData("127.0.0.1:4646", "127.0.0.1:4646")]
     [InlineData("0.0.0.0:0", "0.0.0.0:0")]

@@ -12,7 +12,6 @@ public sealed class LabTests
     private const string Path = "/ui/lab";
     private const string Secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a";
 
-    // Goal: every action does what it says, the reply shows the new state, and the page of a killed server can start it again.
     [Fact]
     public async Task Every_action_is_carried_out()
     {
@@ -46,7 +45,6 @@ public sealed class LabTests
         Assert.Contains("\"Name\":\"s4\"", (await ActAsync(api, "add", null)).Text, StringComparison.Ordinal);
     }
 
-    // Goal: a wrong request is answered in one line that names the value and the rule, and changes nothing.
     [Theory]
     [InlineData("""{"Action":"nuke","Server":"s1"}""", 400,
         "Action \"nuke\": must be add, cut-off, kill, lead, pause, reconnect, resume, start")]
@@ -70,8 +68,6 @@ public sealed class LabTests
         Assert.Equal(405, (await api.SendAsync("PUT", Path, body)).Status);
     }
 
-    // Goal: pages of other origins are rejected, and so are senders without the right: operator:read to look, operator:write to
-    // act. The tokens of the cluster are known while the server is killed that the page came from.
     [Fact]
     public async Task Other_pages_and_senders_without_a_token_are_rejected()
     {
@@ -99,7 +95,7 @@ public sealed class LabTests
         Assert.Equal(LocalServerState.Running, server.State);
     }
 
-    // Goal: ordinary servers have no lab; the page knows that by the 404.
+    // Ordinary servers have no lab; the page knows that by the 404.
     [Fact]
     public async Task An_ordinary_server_has_no_lab()
     {

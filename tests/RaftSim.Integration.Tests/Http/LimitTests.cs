@@ -31,8 +31,6 @@ public sealed class LimitTests
     private readonly FakeTimeProvider _clock = new();
     private readonly ListeningLogger _log = new();
 
-    // Goal: a request that is too large or too slow gets the documented reply. Its connection is closed, and the
-    // cluster gets no request.
     [Theory]
     [InlineData("GET / HTTP/1.1\r\nHost: test\r\nX: {2000}\r\n\r\n", "431 Request Header Fields Too Large", "")]
     [InlineData("GET /{9000} HTTP/1.1\r\nHost: test\r\n\r\n", "414 URI Too Long", "")]
@@ -57,7 +55,6 @@ public sealed class LimitTests
         Assert.Empty(_cluster.Requests);
     }
 
-    // Goal: a connection that waits for its caller keeps no other caller out for more than a second.
     [Fact]
     public async Task A_new_connection_replaces_a_silent_one()
     {
@@ -72,7 +69,6 @@ public sealed class LimitTests
         Assert.Equal("", await unfinished);
     }
 
-    // Goal: an operator who was there before a crowd keeps the connection.
     [Fact]
     public async Task An_early_caller_keeps_its_connection()
     {
@@ -90,7 +86,7 @@ public sealed class LimitTests
         Array.ForEach(crowd, static client => client.Dispose());
     }
 
-    // Goal: in a burst of far more connections than the limit, every caller gets its reply, even if it connects before it sends.
+    // In a burst of far more connections than the limit, every caller gets its reply, even if it connects before it sends.
     [Fact]
     public async Task A_burst_of_connections_is_answered()
     {
@@ -103,7 +99,7 @@ public sealed class LimitTests
         Assert.All(replies, static reply => Assert.StartsWith("HTTP/1.1 200", reply, StringComparison.Ordinal));
     }
 
-    // Goal: a caller that is never silent gets its reply, and then leaves its place to one that waits.
+    // A caller that is never silent gets its reply, and then leaves its place to one that waits.
     [Fact]
     public async Task A_busy_connection_makes_way()
     {
@@ -116,7 +112,6 @@ public sealed class LimitTests
         Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
     }
 
-    // Goal: slow queries may use most connections, but not all.
     [Fact]
     public async Task Slow_queries_leave_room()
     {
@@ -132,7 +127,6 @@ public sealed class LimitTests
         Assert.Equal(15, (await Task.WhenAll(reads)).Count(reply => reply.StartsWith("HTTP/1.1 404", StringComparison.Ordinal)));
     }
 
-    // Goal: only a few archives are received at a time.
     [Fact]
     public async Task A_fifth_restore_is_refused()
     {
@@ -146,7 +140,7 @@ public sealed class LimitTests
         Assert.Contains("4 other archives are being restored", first, StringComparison.Ordinal);
     }
 
-    // Goal: reads without a token may wait on half of the connections, and all reads and live pages on most. Further ones get a
+    // Reads without a token may wait on half of the connections, and all reads and live pages on most. Further ones get a
     // status, and other requests get through.
     [Fact]
     public async Task Waiting_reads_leave_room()
@@ -175,16 +169,15 @@ public sealed class LimitTests
         }
     }
 
-    // Goal: a connection on which the caller sends nothing is soon closed, although connections that have served a
-    // request are kept.
     [Fact]
     public async Task A_connection_without_a_byte_is_closed()
     {
-        await using WebApplication app = await StartAsync(limits => limits.RequestTimeout = Duration.Milliseconds(200));
+        await using WebApplication app = await StartAsync(
+            limits => limits.RequestTimeout = Duration.Milliseconds(200), time: RunningTime.Clock);
         Assert.Equal("", await SendAsync(app, ""));
     }
 
-    // Goal: the web server gets the configured limits, including those that would take too long to test.
+    // The web server gets the configured limits, including those that would take too long to test.
     [Fact]
     public async Task Limits_reach_the_web_server()
     {
@@ -202,7 +195,6 @@ public sealed class LimitTests
         Assert.Equal((null, null), (set.MinRequestBodyDataRate, set.MinResponseDataRate));
     }
 
-    // Goal: an invalid limit prevents the start, and is reported with its rule.
     [Fact]
     public async Task A_wrong_limit_is_reported()
     {
@@ -211,7 +203,6 @@ public sealed class LimitTests
         Assert.Equal(["IdleTimeout 0s: must be from 1ms to 24h"], wrong.Failures);
     }
 
-    // Goal: incomplete large bodies share a limited amount of memory, and release it. Small bodies do not need it.
     [Fact]
     public async Task Large_bodies_share_their_memory()
     {
@@ -252,11 +243,12 @@ public sealed class LimitTests
             : request[..start] + new string('x', int.Parse(request[(start + 1)..end], null)) + request[(end + 1)..];
     }
 
-    private async Task<WebApplication> StartAsync(Action<HttpLimits> limit, IOperator? server = null, bool needsTokens = false)
+    private async Task<WebApplication> StartAsync(
+        Action<HttpLimits> limit, IOperator? server = null, bool needsTokens = false, TimeProvider? time = null)
     {
         WebApplication app = OperatorWebHost.Create(server ?? _cluster, "127.0.0.1:0", builder =>
         {
-            builder.Services.AddSingleton<TimeProvider>(_clock).AddSingleton(_log.AsProvider());
+            builder.Services.AddSingleton(time ?? _clock).AddSingleton(_log.AsProvider());
             builder.Services.Configure<OperatorApiOptions>(options => limit(options.Limits));
             builder.Services.Configure<OperatorApiOptions>(options => options.Access.Enabled = needsTokens);
         });

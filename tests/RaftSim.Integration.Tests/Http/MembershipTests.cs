@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Tests how servers are forced to leave through the API.</summary>
 public sealed class MembershipTests
 {
-    // Goal: a server can also be given up by its name when autopilot has removed it already. A member goes before a former one
+    // A server can also be given up by its name when autopilot has removed it already. A member goes before a former one
     // of the same name.
     [Theory]
     [InlineData("s1", "id 1")]

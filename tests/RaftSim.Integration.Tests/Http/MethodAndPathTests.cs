@@ -47,7 +47,7 @@ public sealed class MethodAndPathTests
 
     public static TheoryData<string> AllPaths => [.. Paths.Select(row => row.Path)];
 
-    // Goal: every wrong method and unknown path gets its documented status and text, and the cluster gets no request.
+    // Every wrong method and unknown path gets its documented status and text, and the cluster gets no request.
     // Source: Nomad's operator handlers, where methods and paths are case-sensitive.
     [Theory]
     [MemberData(nameof(AllPaths))]
@@ -70,7 +70,7 @@ public sealed class MethodAndPathTests
         Assert.Empty(cluster.Requests);
     }
 
-    // Goal: the autopilot paths also work without /v1, as in the older version of the published documentation.
+    // The autopilot paths also work without /v1, as in the older version of the published documentation.
     [Theory]
     [InlineData("configuration")]
     [InlineData("health")]
@@ -85,7 +85,6 @@ public sealed class MethodAndPathTests
         Assert.Equal(versioned.Text, bare.Text);
     }
 
-    // Goal: a PUT without /v1 changes the same configuration.
     [Fact]
     public async Task Configuration_is_set_without_version()
     {
@@ -96,7 +95,6 @@ public sealed class MethodAndPathTests
         Assert.Contains("\"MaxTrailingLogs\":7", read.Text, StringComparison.Ordinal);
     }
 
-    // Goal: the root redirects to the user interface and keeps the query unchanged.
     [Theory]
     [InlineData("/", "ui/")]
     [InlineData("/?", "ui/")]
@@ -108,7 +106,7 @@ public sealed class MethodAndPathTests
         Assert.Equal((307, location, ""), (reply.Status, reply.Header("Location"), reply.Text));
     }
 
-    // Goal: none of these endpoints sends the metadata headers of Nomad's blocking queries.
+    // None of these endpoints sends the metadata headers of Nomad's blocking queries.
     [Fact]
     public async Task Replies_carry_no_query_metadata()
     {

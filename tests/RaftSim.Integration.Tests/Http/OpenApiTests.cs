@@ -20,7 +20,6 @@ public sealed class OpenApiTests
     private const string Variable = "/v1/var/{path}";
     private static readonly string[] _methods = ["GET", "PUT", "POST", "DELETE"];
 
-    // Goal: the document is valid according to the OpenAPI specification.
     [Fact]
     public async Task The_document_is_valid()
     {
@@ -33,7 +32,6 @@ public sealed class OpenApiTests
         Assert.NotEmpty(read.Document!.Paths);
     }
 
-    // Goal: the document contains exactly the existing routes and their methods.
     [Fact]
     public async Task The_document_has_every_route_and_method()
     {
@@ -55,10 +53,10 @@ public sealed class OpenApiTests
         }
     }
 
-    // Goal: the replies of a real cluster match the document, through the leader and other servers, including errors.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Extended]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
         await using LocalCluster cluster = await Quick.StartAsync(3, null, new LoopbackHub(), _ => new VariableStore(), options =>
@@ -79,6 +77,8 @@ public sealed class OpenApiTests
 
         foreach (ApiServer api in new[] { atLeader, atOther })
         {
+            // The first pass transfers leadership, and a new leader has no health yet.
+            await Quick.HealthAsync(cluster, leader, static state => state.Healthy);
             await described.CheckAsync(api, 200, "PUT", Variable, "?lock-acquire", """{"Items":{"k":"v"},"Lock":{"ID":"x"}}""");
             await described.CheckAsync(api, 200, "GET", Variable, "");
             await described.CheckAsync(api, 409, "DELETE", Variable, "");

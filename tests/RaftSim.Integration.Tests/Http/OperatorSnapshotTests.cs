@@ -18,7 +18,6 @@ public sealed class OperatorSnapshotTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: another reader finds the state in an archive of any number of parts. Only what shrinks is compressed.
     [Theory]
     [InlineData(10, 0)]
     [InlineData(2 * Part, 0)]
@@ -33,7 +32,6 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.Equal(noise + zeros, meta.Contents.MachineBytes);
     }
 
-    // Goal: sizes on both sides of the limit of octal digits are read back, also by the reader of .NET.
     [Theory]
     [InlineData((8L << 30) - 1)]
     [InlineData(8L << 30)]
@@ -47,7 +45,6 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.Equal(bytes, (await other.GetNextEntryAsync())!.Length);
     }
 
-    // Goal: a save whose copy is lost in the middle begins again. One that fails there says why, and leaves no file.
     [Theory]
     [InlineData(ServerErrorKind.NotFound)]
     [InlineData(ServerErrorKind.Refused)]
@@ -83,7 +80,6 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.InRange(file.Length, Part, Part + 4_000);
     }
 
-    // Goal: frames that were damaged or cut off on their way never count as a whole state.
     [Fact]
     public async Task Damaged_frames_are_noticed()
     {
@@ -105,7 +101,6 @@ public sealed class OperatorSnapshotTests : IDisposable
             () => new SnapshotFrames(new MemoryStream(bytes)).ReadAsync(static _ => Task.CompletedTask, null, default));
     }
 
-    // Goal: a part that is refused because another one was late is sent again, so the state arrives whole and in order.
     [Fact]
     public async Task Parts_that_overtake_are_sent_again()
     {
@@ -133,7 +128,6 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.InRange(asked, 10, 12);
     }
 
-    // Goal: an archive that changes after it was checked is not committed.
     [Fact]
     public async Task Damage_after_the_check_abandons_the_restore()
     {
@@ -147,7 +141,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.Equal(RestoreVerb.Abandon, cluster.Requests.OfType<RestoreSnapshotRequest>().Last().Step.Verb);
     }
 
-    // Goal: a state that claims more than the disk has is refused at its header, and the caller gets that line although it is
+    // A state that claims more than the disk has is refused at its header, and the caller gets that line although it is
     // still sending.
     [Fact]
     public async Task A_claimed_size_is_refused_before_it_is_read()
@@ -163,7 +157,6 @@ public sealed class OperatorSnapshotTests : IDisposable
                 _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
     }
 
-    // Goal: a file that would not fit is refused before it is written.
     [Fact]
     public void A_file_does_not_grow_beyond_its_disk()
     {
@@ -174,7 +167,6 @@ public sealed class OperatorSnapshotTests : IDisposable
             Assert.Throws<IOException>(() => DiskSpace.RequireRoom(file, 1L << 50)).Message);
     }
 
-    // Goal: a temporary folder in memory is the last choice.
     [FactOn(Systems.Linux)]
     public void A_folder_on_a_disk_comes_before_one_in_memory()
     {

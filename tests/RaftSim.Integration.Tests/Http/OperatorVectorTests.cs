@@ -12,7 +12,7 @@ public sealed partial class OperatorVectorTests
 {
     public static TheoryData<string> Names => [.. Cases().Keys];
 
-    // Goal: each request gets the same reply as from Nomad. Source of each case: Nomad's agent tests and handlers.
+    // Each request gets the same reply as from Nomad. Source of each case: Nomad's agent tests and handlers.
     [Theory]
     [MemberData(nameof(Names))]
     public async Task Request_is_answered_as_the_table_says(string name)

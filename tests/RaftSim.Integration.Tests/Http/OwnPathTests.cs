@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Http;
 /// <summary>Paths that a program adds beside the operator API.</summary>
 public sealed class OwnPathTests
 {
-    // Goal: a handler reaches the state machine only for an authorized caller, and its replies work below a prefix.
     [Theory]
     [InlineData("/api/own/a/b", null, 202, "\"a/b\"")]
     [InlineData("/api/own/a", "http://other.example", 403, "origin")]

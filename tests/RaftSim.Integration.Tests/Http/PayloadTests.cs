@@ -16,7 +16,7 @@ public sealed class PayloadTests
 
     private static readonly AutopilotConfig Zero = new();
 
-    // Goal: a body that is not JSON is refused with the error of Go's decoder.
+    // A body that is not JSON is refused with the error of Go's decoder.
     [Theory]
     [InlineData("", "Request body is empty")]
     [InlineData(" \r\n\t", "EOF")]
@@ -69,7 +69,6 @@ public sealed class PayloadTests
     [InlineData("\"\\u00g0\"", "invalid character 'g' in \\u hexadecimal character escape")]
     public Task Broken_JSON_is_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
-    // Goal: a value of the wrong type is reported with its field, and the first error counts.
     [Theory]
     [InlineData("{\"LastContactThreshold\":5}", "number", "LastContactThreshold", "string")]
     [InlineData("{\"serverstabilizationtime\":true}", "bool", "ServerStabilizationTime", "string")]
@@ -96,7 +95,7 @@ public sealed class PayloadTests
         Refuses(body, $"json: cannot unmarshal {kind} into Go struct field "
             + $"{(type is "string" ? "" : ".Alias")}.{field} of type {type}");
 
-    // Goal: the syntax of the whole value is checked first, then the types, and finally the durations in the order of
+    // The syntax of the whole value is checked first, then the types, and finally the durations in the order of
     // their fields.
     [Theory]
     [InlineData("[]", "json: cannot unmarshal array into Go value of type " + GoType)]
@@ -110,7 +109,7 @@ public sealed class PayloadTests
     [InlineData("{\"ServerStabilizationTime\":\"y\",\"LastContactThreshold\":\"x\"}", "time: invalid duration \"x\"")]
     public Task Other_mistakes_are_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
-    // Goal: everything that Go's decoder tolerates is accepted, and missing members become zero.
+    // Everything that Go's decoder tolerates is accepted, and missing members become zero.
     [Theory]
     [InlineData("{}")]
     [InlineData("null")]
@@ -125,8 +124,6 @@ public sealed class PayloadTests
     [InlineData("{\"CleanupDeadServers\":true,\"cleanupdeadservers\":false}")]
     public Task Omitted_fields_are_zero(string body) => Accepts(body, Zero);
 
-    // Goal: names match in upper and lower case and with escapes. The last of several equal names counts, unless its
-    // value is null.
     [Theory]
     [InlineData("{\"MAXTRAILINGLOGS\":7}")]
     [InlineData("{\"\\u004daxTrailingLogs\":7}")]
@@ -136,7 +133,7 @@ public sealed class PayloadTests
     [InlineData(" {\t\"MaxTrailingLogs\"\r\n:\n7 } ")]
     public Task Names_match_whatever_their_case(string body) => Accepts(body, Zero with { MaxTrailingLogs = 7 });
 
-    // Goal: values are stored unchanged, however unusual, because Nomad does not check them.
+    // Values are stored unchanged, however unusual, because Nomad does not check them.
     [Fact]
     public Task All_fields_are_decoded() => Accepts(
         """
@@ -156,7 +153,6 @@ public sealed class PayloadTests
             EnableCustomUpgrades = true,
         });
 
-    // Goal: escapes, surrogate pairs and invalid Unicode in texts are decoded instead of refused.
     [Theory]
     [InlineData("\\ud83d\\ude00", "time: invalid duration \"\\xf0\\x9f\\x98\\x80\"")]
     [InlineData("\\ud83d", "time: invalid duration \"\\xef\\xbf\\xbd\"")]
@@ -164,7 +160,7 @@ public sealed class PayloadTests
     public Task Text_is_unescaped(string text, string reason) =>
         Refuses($"{{\"LastContactThreshold\":\"{text}\"}}", reason);
 
-    // Goal: the depth of nesting has the same limit as in Go, and does not use the call stack.
+    // The depth of nesting has the same limit as in Go, and does not use the call stack.
     [Theory]
     [InlineData(9_999, null)]
     [InlineData(10_000, "invalid character '[' exceeded max depth")]
@@ -174,7 +170,6 @@ public sealed class PayloadTests
         return reason is null ? Accepts(body, Zero) : Refuses(body, reason);
     }
 
-    // Goal: a body beyond the limit is refused with a clear text, unless its JSON value ends before the limit.
     [Fact]
     public async Task Huge_body_is_refused()
     {
@@ -189,7 +184,6 @@ public sealed class PayloadTests
         Assert.Equal((200, "true"), (reply.Status, reply.Text));
     }
 
-    // Goal: any random body is either accepted or refused, and never causes a failure.
     [Fact]
     public async Task Random_bytes_are_refused_or_accepted_but_never_crash_the_parser()
     {
@@ -206,7 +200,6 @@ public sealed class PayloadTests
         }).Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(600).WithReplay(2_027, 11));
     }
 
-    // Goal: this parser accepts the same texts as System.Text.Json.
     [Fact]
     public async Task The_syntax_check_agrees_with_another_parser()
     {

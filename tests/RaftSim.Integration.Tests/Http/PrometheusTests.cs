@@ -10,7 +10,7 @@ public sealed class PrometheusTests
 {
     private const string Path = "/v1/metrics?format=prometheus";
 
-    // Goal: after a restart, the counter of applied entries begins again. It does not count the log that is replayed, which
+    // After a restart, the counter of applied entries begins again. It does not count the log that is replayed, which
     // would look like a burst of writes. A stopped server has no value.
     [Theory]
     [InlineData(Engines.Builtin)]
@@ -36,7 +36,6 @@ public sealed class PrometheusTests
         Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
     }
 
-    // Goal: each metric is declared with its kind.
     [Fact]
     public async Task Counters_are_declared_as_counters()
     {
@@ -52,7 +51,7 @@ public sealed class PrometheusTests
         Assert.Contains("# TYPE raftsim_raftsim_request_duration histogram", lines);
     }
 
-    // Goal: text from users stays within its label, and does not control a terminal.
+    // Text from users stays within its label, and does not control a terminal.
     [Fact]
     public async Task Labels_are_escaped()
     {

@@ -18,7 +18,6 @@ public sealed class QueryTests
     private const string WaitText = "Invalid wait time";
     private const string IndexText = "Invalid index";
 
-    // Goal: every read checks the same parameters in the same order, and reports the first invalid one.
     [Theory]
     [InlineData("stale=random", StaleText)]
     [InlineData("stale=yes", StaleText)]
@@ -60,7 +59,7 @@ public sealed class QueryTests
         Assert.Empty(cluster.Requests);
     }
 
-    // Goal: every value that Go's parsers accept is accepted. Unknown names are ignored, including names in a different
+    // Every value that Go's parsers accept is accepted. Unknown names are ignored, including names in a different
     // letter case.
     [Theory]
     [InlineData("wait=60s&index=1000", false)]
@@ -103,7 +102,6 @@ public sealed class QueryTests
         Assert.Equal(stale, (cluster.Requests.SingleOrDefault() as GetRaftConfigurationRequest)?.Stale);
     }
 
-    // Goal: the health and its explanation always come from the leader, while configurations can be read stale.
     [Fact]
     public async Task Stale_is_honoured_for_configurations_only()
     {
@@ -118,7 +116,7 @@ public sealed class QueryTests
         }
     }
 
-    // Goal: requests for another region fail, because there are no servers for it. This error is reported only if
+    // Requests for another region fail, because there are no servers for it. This error is reported only if
     // everything else is valid.
     [Theory]
     [InlineData("GET", Raft + "?region=eu", null)]
@@ -136,7 +134,6 @@ public sealed class QueryTests
         Assert.Empty(cluster.Requests);
     }
 
-    // Goal: other errors are reported before a wrong region.
     [Theory]
     [InlineData("GET", Raft + "?region=eu&index=x", IndexText)]
     [InlineData("PUT", ConfigPath + "?region=eu&cas=x", "Error parsing autopilot config: Request body is empty")]
@@ -147,7 +144,6 @@ public sealed class QueryTests
         Assert.Equal((400, text), (reply.Status, reply.Text));
     }
 
-    // Goal: a peer is selected by id or by address, but not by both. An empty value is reported as not found.
     [Theory]
     [InlineData("", 400, MissingText)]
     [InlineData("?ID=x", 400, MissingText)]
@@ -169,7 +165,6 @@ public sealed class QueryTests
         Assert.Equal(status == 200 ? null : "text/plain; charset=utf-8", reply.ContentType);
     }
 
-    // Goal: cas is a number of 64 bits. Its first value counts, and errors have Go's text.
     [Theory]
     [InlineData("cas=abc", "strconv.ParseUint: parsing \"abc\": invalid syntax")]
     [InlineData("cas", "strconv.ParseUint: parsing \"\": invalid syntax")]
@@ -189,7 +184,7 @@ public sealed class QueryTests
         Assert.Empty(cluster.Requests);
     }
 
-    // Goal: a check-and-set with the wrong index is not an error. It gets status 200 with false, and changes nothing.
+    // A check-and-set with the wrong index is not an error. It gets status 200 with false, and changes nothing.
     [Theory]
     [InlineData("cas=4", "true")]
     [InlineData("cas=004&cas=9", "true")]

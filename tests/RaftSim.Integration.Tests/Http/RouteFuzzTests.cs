@@ -20,7 +20,8 @@ namespace RaftSim.Integration.Tests.Http;
 /// Sends damaged requests to every route of a real server. Its network is in memory, so no address in a request is dialed or
 /// resolved. The memory of the whole process is counted, so no other test may run meanwhile.
 /// </summary>
-[Collection(Alone.Name)]
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class RouteFuzzTests
 {
     private const string Secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a";
@@ -53,7 +54,7 @@ public sealed class RouteFuzzTests
         ("lab", """{"Action":"resume","Server":"s1"}"""),
     ];
 
-    // Goal: every request gets a result or one clear line, with at most 4 MiB of memory and 200 bytes for each byte that was
+    // Every request gets a result or one clear line, with at most 4 MiB of memory and 200 bytes for each byte that was
     // sent, whatever size it claims. No body is read for a caller without rights. The server still writes afterwards.
     [Theory]
     [InlineData(false, null)]

@@ -20,7 +20,6 @@ public sealed class SharedReadTests
         static reply => Answer.Error(500, ((ErrorReply)reply).Text),
         _time);
 
-    // Goal: a caller never gets the reply to a request that was sent before it came. Callers that wait together share one.
     [Fact]
     public async Task Callers_share_only_a_request_that_is_sent_after_they_arrived()
     {
@@ -39,7 +38,7 @@ public sealed class SharedReadTests
         Assert.Equal(2, _server.Asked);
     }
 
-    // Goal: without a leader, a request takes seconds. A caller that comes meanwhile must not wait for its end.
+    // Without a leader, a request takes seconds. A caller that comes meanwhile must not wait for its end.
     [Fact]
     public async Task Request_that_takes_long_does_not_hold_up_later_callers()
     {
@@ -55,7 +54,7 @@ public sealed class SharedReadTests
         Assert.Equal("one", await TextOf(first));
     }
 
-    // Goal: callers gather while the thread pool has other work, but a pool that is never idle does not hold them up for good.
+    // Callers gather while the thread pool has other work, but a pool that is never idle does not hold them up for good.
     [Fact]
     public async Task Busy_thread_pool_does_not_hold_up_later_callers()
     {
@@ -86,7 +85,6 @@ public sealed class SharedReadTests
         }
     }
 
-    // Goal: a caller that disconnects affects no other caller. When all callers of a request are gone, it is cancelled.
     [Fact]
     public async Task Request_is_cancelled_only_when_all_of_its_callers_are_gone()
     {
@@ -109,7 +107,6 @@ public sealed class SharedReadTests
         Assert.True(two.Cancelled.IsCancellationRequested);
     }
 
-    // Goal: a request that throws fails for its callers, and later callers ask again.
     [Fact]
     public async Task Request_that_throws_does_not_block_later_callers()
     {

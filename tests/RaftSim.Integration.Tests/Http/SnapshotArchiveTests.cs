@@ -15,7 +15,7 @@ public sealed class SnapshotArchiveTests
     // read archives without them.
     private const int TailBytes = 24;
 
-    // Goal: a single wrong bit is detected before any server is asked for a change. Compression leaves a few bits
+    // A single wrong bit is detected before any server is asked for a change. Compression leaves a few bits
     // unused; if one of those is wrong, the restored state is still correct.
     [Fact]
     public async Task A_damaged_archive_changes_nothing()
@@ -52,7 +52,6 @@ public sealed class SnapshotArchiveTests
         Assert.Equal(asked, cluster.Requests.Count);
     }
 
-    // Goal: if a client sends the digest of the archive that it saved, a different archive is refused.
     [Fact]
     public async Task A_digest_is_checked_if_it_is_sent()
     {
@@ -67,8 +66,6 @@ public sealed class SnapshotArchiveTests
         Assert.Single(cluster.Requests, request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
     }
 
-    // Goal: if a server refuses a part of the state, the restore is abandoned and never committed, and the caller gets
-    // the reason.
     [Fact]
     public async Task A_refused_part_ends_the_restore()
     {
@@ -83,7 +80,7 @@ public sealed class SnapshotArchiveTests
             cluster.Requests.OfType<RestoreSnapshotRequest>().Select(request => request.Step.Verb));
     }
 
-    // Goal: if the leader is lost before the last step, nothing has changed, and the reply says so. At the last step,
+    // If the leader is lost before the last step, nothing has changed, and the reply says so. At the last step,
     // the outcome is unknown.
     [Theory]
     [InlineData(RestoreVerb.Verify, "failed to restore from snapshot: the leader was lost; nothing was changed")]
@@ -98,7 +95,6 @@ public sealed class SnapshotArchiveTests
         Assert.Equal((500, text), await RestoreAsync(api, archive));
     }
 
-    // Goal: if a new leader lacks its predecessor's copy of the state, the API requests a new copy.
     [Fact]
     public async Task A_lost_copy_is_made_again()
     {

@@ -7,7 +7,7 @@ public sealed class TransferTests
 {
     private const string Path = "/v1/operator/raft/transfer-leadership";
 
-    // Goal: the target is checked in Nomad's order and with its texts, before any server gets a request.
+    // The target is checked in Nomad's order and with its texts, before any server gets a request.
     [Theory]
     [InlineData("", "must specify id or address")]
     [InlineData("?ID=x", "must specify id or address")]
@@ -45,7 +45,6 @@ public sealed class TransferTests
         Assert.All(cluster.Requests, static request => Assert.True(request is GetRaftConfigurationRequest { Stale: true }));
     }
 
-    // Goal: a valid target is passed on unchanged, the body is ignored, and the reply has Nomad's format.
     [Theory]
     [InlineData("PUT", "?address=127.0.0.1:4657", false)]
     [InlineData("POST", "?id=e349749b-3303-3ddf-959c-000000000002", false)]
@@ -66,7 +65,7 @@ public sealed class TransferTests
         Assert.Equal((200, "application/json"), (reply.Status, reply.ContentType));
     }
 
-    // Goal: addresses with host names are accepted, because the API also prints them.
+    // Addresses with host names are accepted, because the API also prints them.
     [Fact]
     public async Task Host_name_is_passed_on()
     {
@@ -80,7 +79,6 @@ public sealed class TransferTests
         Assert.Equal([new TransferLeadershipRequest(null, "s2.example:4657")], cluster.Requests);
     }
 
-    // Goal: an unknown target has status 400 and the same text through every server. Every other failure has status 500.
     [Theory]
     [InlineData(ServerErrorKind.NotFound, true, 400, "x")]
     [InlineData(ServerErrorKind.NotFound, false, 400, "x")]

@@ -10,7 +10,7 @@ public sealed class WebPageTests
     private const string Health = "GET /v1/operator/autopilot/health";
     private const string Browser = "User-Agent: Mozilla/5.0";
 
-    // Goal: a page of another origin cannot change or read anything, even if it points its own host name at this server.
+    // A page of another origin cannot change or read anything, even if it points its own host name at this server.
     [Theory]
     [InlineData(Transfer, "127.0.0.1:4646", "Origin: http://evil.example", "origin \"http://evil.example\" is not allowed")]
     [InlineData(Remove, "127.0.0.1:4646", "Origin: http://127.0.0.1:8080", "origin \"http://127.0.0.1:8080\" is not allowed")]
@@ -30,7 +30,6 @@ public sealed class WebPageTests
         Assert.Empty(cluster.Requests);
     }
 
-    // Goal: programs with any host name, pages of this server, and links to it work as usual.
     [Theory]
     [InlineData(Transfer, "nomad.service.example:4646", "User-Agent: curl/8.5.0")]
     [InlineData(Health, "nomad.service.example:4646", "Accept-Language: *;Sec-Fetch-Mode: cors;User-Agent: node")]
@@ -49,7 +48,6 @@ public sealed class WebPageTests
         Assert.Single(cluster.Requests);
     }
 
-    // Goal: a page of an allowed origin may send requests, including preflights, and read the replies.
     [Theory]
     [InlineData("https://ops.example", "127.0.0.1:4646")]
     [InlineData("https://ops.example", "ops.example")]
@@ -70,7 +68,6 @@ public sealed class WebPageTests
         Assert.Equal("Origin, Accept-Encoding", reply.Header("Vary"));
     }
 
-    // Goal: if an allowed origin can never match, the start fails with its value and the rule.
     [Theory]
     [InlineData("ops.example")]
     [InlineData("https://ops.example/")]

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Load;
 
@@ -22,7 +21,7 @@ internal static class Crowd
     {
         using CancellationTokenSource patience = new(Patience);
         string[] replies = await Task.WhenAll(Enumerable.Range(0, callers).Select(i =>
-            AskAsync(addresses[i % addresses.Count], request(i), patience.Token))).WaitAsync(Quick.SafetyNet);
+            AskAsync(addresses[i % addresses.Count], request(i), patience.Token)));
         return new(replies.CountBy(reply => reply).ToDictionary(StringComparer.Ordinal), StringComparer.Ordinal);
     }
 

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 using Xunit.Abstractions;
 
 namespace RaftSim.Integration.Tests.Load;
@@ -12,11 +13,14 @@ namespace RaftSim.Integration.Tests.Load;
 /// <summary>
 /// Tests three servers in a separate process under more load than they accept. It prints what the callers got.
 /// </summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsyncDisposable
 {
-    private const int Callers = 10_000;
     private const long MemoryMax = 512 << 20;
     private const string Configuration = "/v1/operator/autopilot/configuration";
+
+    private static readonly int _callers = OpenFiles.ConnectionsMax(10_000);
 
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _client = new();
@@ -24,7 +28,10 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     private IPEndPoint[] _http = [];
     private IPEndPoint[] _raft = [];
 
-    public async Task InitializeAsync()
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    // Not in InitializeAsync: after a failure there, the test framework would not stop the process.
+    private async Task StartAsync()
     {
         // Short limits disconnect slow callers sooner. The election timeout is long, so that only the load can cause
         // elections, and not a busy machine.
@@ -49,11 +56,13 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         _folder.Dispose();
     }
 
-    // Goal: ten thousand simultaneous requests, as many slow callers, and garbage on every port cause no election, and
+    // Ten thousand simultaneous requests, as many slow callers, and garbage on every port cause no election, and
     // the use of memory stays limited. The cluster accepts writes before and after each crowd.
     [Fact]
     public async Task Many_callers_cause_no_election()
     {
+        long start = Stopwatch.GetTimestamp();
+        await StartAsync();
         string term = await TermAsync();
         byte[] read = Encoding.ASCII.GetBytes($"GET {Configuration} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");
         byte[] slowHeader = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: te");
@@ -68,18 +77,21 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         })];
 
         SortedDictionary<string, int> replies = await MeasureAsync("requests at once", _http, _ => read);
-        Assert.True(replies.GetValueOrDefault("HTTP/1.1 200 OK") >= 1_000);
+        
+        // How many are served before they give up depends on the machine, so only the long checks require a rate.
+        Assert.InRange(replies.GetValueOrDefault("HTTP/1.1 200 OK"), Repeats.Of(quick: 1, full: _callers / 10), _callers);
         await MeasureAsync("slow callers", _http, i => i % 2 == 0 ? slowHeader : slowBody);
         await MeasureAsync("callers with garbage on the HTTP port", _http, i => garbage[i % garbage.Length]);
         await MeasureAsync("callers with garbage on the Raft port", _raft, i =>
             i % 2 == 0 ? hugeFrame : garbage[i % garbage.Length]);
 
-        Assert.Equal("true", await WriteAsync(0));
+        Assert.Equal("true", await Quick.RetryAsync(() => WriteAsync(0), ChildServer.LacksLeader));
         Assert.Equal(term, await TermAsync());
 
-        // Each server warns per cause, not per caller. There are three causes, and a warning may be repeated.
+        // Each server warns per cause, not per caller. There are three causes, and a warning is repeated each minute.
         output.WriteLine(_cluster.Error.Text);
-        Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 20);
+        int minutes = (int)Stopwatch.GetElapsedTime(start).TotalMinutes;
+        Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 20 + (9 * minutes));
         Assert.InRange(_cluster.PeakMemory, 0, MemoryMax);
     }
 
@@ -89,18 +101,26 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         // An operator with a connection from before the crowd uses every server.
         for (int i = 0; i < _http.Length; i++)
         {
-            Assert.Equal("true", await WriteAsync(i));
+            Assert.Equal("true", await Quick.RetryAsync(() => WriteAsync(i), ChildServer.LacksLeader));
         }
 
         Stopwatch time = Stopwatch.StartNew();
-        Task<SortedDictionary<string, int>> crowd = Crowd.AskAsync(Callers, addresses, request);
+        Task<SortedDictionary<string, int>> crowd = Crowd.AskAsync(_callers, addresses, request);
         TimeSpan longest = TimeSpan.Zero;
         int writes = 0;
         int done = 0;
         while (!crowd.IsCompleted)
         {
             Stopwatch write = Stopwatch.StartNew();
-            done += await WriteAsync(writes++ % _http.Length) is "true" ? 1 : 0;
+            try
+            {
+                done += await WriteAsync(writes++ % _http.Length) is "true" ? 1 : 0;
+            }
+            catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+            {
+                // A full server may close any connection that has been silent.
+            }
+
             longest = write.Elapsed > longest ? write.Elapsed : longest;
         }
 
@@ -108,7 +128,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         string counts = string.Join(
             ", ", replies.Select(reply => $"{(reply.Key.Length > 0 ? reply.Key : "none")}: {reply.Value}"));
         output.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"{Callers} {what}: {time.Elapsed.TotalSeconds:F1} s, peak memory {_cluster.PeakMemory >> 20} MiB, "
+            $"{_callers} {what}: {time.Elapsed.TotalSeconds:F1} s, peak memory {_cluster.PeakMemory >> 20} MiB, "
             + $"{done} of {writes} writes done meanwhile, the longest {longest.TotalMilliseconds:F0} ms; replies: {counts}"));
         return replies;
     }

@@ -37,7 +37,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         _disk = new(Folder, _completions.Add);
     }
 
-    // Goal: two servers never share a data folder.
     [Fact]
     public void Folder_in_use_is_refused()
     {
@@ -47,7 +46,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Equal($"data folder {Folder}: is in use by another server", e.Message);
     }
 
-    // Goal: a folder can be opened again as soon as it is released.
     [Fact]
     public void Folder_is_free_after_disposal()
     {
@@ -56,7 +54,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         using FileDisk second = new(Folder, _ => { });
     }
 
-    // Goal: if a part of the path is a file, the error clearly names the folder.
     [Fact]
     public void Folder_that_cannot_be_made_is_refused()
     {
@@ -69,7 +66,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.StartsWith($"data folder {folder}: cannot be used: ", e.Message, StringComparison.Ordinal);
     }
 
-    // Goal: missing folders are created, including their parents.
     [Fact]
     public void Missing_folders_are_made()
     {
@@ -79,7 +75,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.True(Directory.Exists(folder));
     }
 
-    // Goal: closing the disk carries out all queued operations, and reports them.
     [Fact]
     public void Disposal_completes_pending_operations()
     {
@@ -93,7 +88,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Throws<ObjectDisposedException>(() => _disk.Submit(new(4, DiskOpKind.List)));
     }
 
-    // Goal: the list of files contains neither folders nor the lock file.
     [Fact]
     public void Lock_and_folders_are_not_listed()
     {
@@ -104,7 +98,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Equal([new FileId("z")], AwaitCompletion().Files.ToArray());
     }
 
-    // Goal: a full disk is distinguished from a failure. The test uses a device that is always full.
+    // A full disk is distinguished from a failure. The test uses a device that is always full.
     [FactOn(Systems.Linux)]
     public void Full_disk_is_reported_as_full()
     {
@@ -116,7 +110,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Contains("No space left", completion.Detail, StringComparison.Ordinal);
     }
 
-    // Goal: a disk that is found to be full only at a sync has failed, because the data may be lost. NFS works so.
+    // A disk that is found to be full only at a sync has failed, because the data may be lost. NFS works so.
     [Theory]
     [InlineData(DiskOpKind.Write, DiskStatus.Full)]
     [InlineData(DiskOpKind.Sync, DiskStatus.Failed)]
@@ -124,7 +118,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     public void A_disk_that_is_full_at_a_sync_has_failed(DiskOpKind kind, DiskStatus expected) =>
         Assert.Equal(expected, FileDisk.StatusOf(kind, new IOException("No space left on device", hresult: 28)));
 
-    // Goal: a failed sync is never reported as a success, nor is any later operation (fsyncgate).
+    // A failed sync is never reported as a success, nor is any later operation (fsyncgate).
     [FactOn(Systems.Linux)]
     public void Failed_sync_is_reported_and_final()
     {
@@ -144,7 +138,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Empty(File.ReadAllBytes(Path.Combine(Folder, "b")));
     }
 
-    // Goal: the server survives if a virus scanner holds a file open for a moment.
+    // The server survives if a virus scanner holds a file open for a moment.
     [Fact]
     public void Rename_waits_for_a_program_that_holds_the_file()
     {

@@ -10,7 +10,7 @@ public sealed class FileSyncTests
     private const int InvalidArgument = 22;
     private const int Interrupted = 4;
 
-    // Goal: if the file system does not support a full sync (F_FULLFSYNC on macOS), the ordinary one is used.
+    // If the file system does not support a full sync (F_FULLFSYNC on macOS), the ordinary one is used.
     [Theory]
     [InlineData(InvalidArgument, 0, "first, second")]
     [InlineData(0, InputOutputError, "first")]
@@ -29,7 +29,7 @@ public sealed class FileSyncTests
         };
     }
 
-    // Goal: a failed sync is not repeated in a weaker form, because it may have lost data, and a later success would hide that.
+    // A failed sync is not repeated in a weaker form, because it may have lost data, and a later success would hide that.
     [Fact]
     public void Failed_sync_is_not_repeated_in_a_weaker_way()
     {
@@ -39,7 +39,7 @@ public sealed class FileSyncTests
         Assert.Equal(InputOutputError, fault.HResult);
     }
 
-    // Goal: if a file system cannot sync folders, the error names that cause, and not only "Invalid argument".
+    // If a file system cannot sync folders, the error names that cause, and not only "Invalid argument".
     [Fact]
     public void File_system_that_cannot_sync_folders_is_reported()
     {
@@ -50,8 +50,6 @@ public sealed class FileSyncTests
         Assert.EndsWith("(errno 22): /data", fault.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a folder that cannot be locked is not used, whatever the reason. An interruption by a signal does not count
-    // as a failure.
     [Fact]
     public void Every_error_of_the_lock_is_reported()
     {

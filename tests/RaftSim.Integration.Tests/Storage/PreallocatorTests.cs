@@ -24,7 +24,7 @@ public sealed class PreallocatorTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    // Goal: only the writes to the same file since its last step decide. Space that could not be reserved gets real zeros.
+    // Only the writes to the same file since its last step decide. Space that could not be reserved gets real zeros.
     [Theory]
     [InlineData("log", Large, true)]
     [InlineData("log", Large - 1, false)]
@@ -45,7 +45,7 @@ public sealed class PreallocatorTests : IDisposable
         Assert.Equal(3 * Step, RandomAccess.GetLength(_file));
     }
 
-    // Goal: reserved space keeps the contract of a disk: it counts towards the length, reads as zeros, and replaces nothing.
+    // Reserved space keeps the contract of a disk: it counts towards the length, reads as zeros, and replaces nothing.
     [Fact]
     public void Reserved_space_reads_as_zeros_after_the_data()
     {

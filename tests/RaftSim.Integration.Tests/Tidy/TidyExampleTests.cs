@@ -16,7 +16,7 @@ public sealed class TidyExampleTests
     private static readonly Assembly[] _libraries =
         [typeof(Duration).Assembly, typeof(RaftClient).Assembly, typeof(ApiCall).Assembly];
 
-    // Goal: the variables see no internals and name no hidden type. The gRPC package does both, so the rule can fail.
+    // The variables see no internals and name no hidden type. The gRPC package does both, so the rule can fail.
     [Fact]
     public void Variables_use_only_the_public_API()
     {

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Tidy;
 /// <summary>Tests the declarations of Runtime and Http. The rules are in SignatureRules.</summary>
 public sealed class TidySignatureTests
 {
-    // Goal: public classes cannot be inherited from. The tests of Core prove that this rule can fail.
+    // Public classes cannot be inherited from. The tests of Core prove that this rule can fail.
     [Fact]
     public void Public_classes_are_sealed_or_closed() => Assert.Empty(SignatureRules.OpenClasses(
         SignatureRules.HandWritten(typeof(ServerHost).Assembly)

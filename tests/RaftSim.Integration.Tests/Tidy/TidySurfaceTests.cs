@@ -9,15 +9,14 @@ public sealed class TidySurfaceTests
     // The plumbing that earlier releases made public. It cannot become internal, and no type may join it.
     private const int HiddenTypes = 223;
 
-    // Goal: every public type is listed for users, or is old plumbing that completion does not offer.
+    // Every public type is listed for users, or is old plumbing that completion does not offer.
     [Fact]
     public void Public_types_are_listed_or_hidden() => Assert.Empty(Problems(PublicTypes(), ListedTypes()));
 
-    // Goal: a new type cannot be made public by hiding it and writing it into the list of shipped types.
+    // A new type cannot be made public by hiding it and writing it into the list of shipped types.
     [Fact]
     public void No_type_joins_the_hidden_ones() => Assert.Equal(HiddenTypes, PublicTypes().Count(static type => type.IsHidden));
 
-    // Goal: each way to break the rule is found, and only these.
     [Fact]
     public void Rule_finds_each_kind_of_mistake()
     {

@@ -25,7 +25,7 @@ public sealed class HttpsTests : IDisposable
 
     public void Dispose() => _authority.Dispose();
 
-    // Goal: the API answers over TLS in both versions of HTTP, so that gRPC clients can use the same port.
+    // The API answers over TLS in both versions of HTTP, so that gRPC clients can use the same port.
     [Theory]
     [InlineData("1.1")]
     [InlineData("2.0")]
@@ -41,7 +41,6 @@ public sealed class HttpsTests : IDisposable
         Assert.StartsWith("https://", web.Urls.Single(), StringComparison.Ordinal);
     }
 
-    // Goal: a browser may use a name of the server's certificate, but no other name that points to the server.
     [Theory]
     [InlineData("1.1", "raft.example", HttpStatusCode.OK)]
     [InlineData("2.0", "RAFT.example:4646", HttpStatusCode.OK)]
@@ -62,7 +61,6 @@ public sealed class HttpsTests : IDisposable
         Assert.Equal(status, reply.StatusCode);
     }
 
-    // Goal: with VerifyHttpsClient only clients with a certificate of the authority get a reply.
     [Fact]
     public async Task Clients_may_need_a_certificate()
     {
@@ -80,7 +78,6 @@ public sealed class HttpsTests : IDisposable
         Assert.Equal("[\"global\"]", await known.GetStringAsync(web.Urls.Single() + Path));
     }
 
-    // Goal: a program uses a state machine over TLS with its own certificate and authority.
     [Fact]
     public async Task A_remote_server_is_used_with_settings_for_tls()
     {
@@ -100,7 +97,6 @@ public sealed class HttpsTests : IDisposable
         Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: a caller that uses the wrong scheme learns what is wrong from the reply, and the log has one line about it.
     [Fact]
     public async Task Wrong_scheme_is_explained()
     {

@@ -7,9 +7,11 @@ using static RaftSim.Integration.Tests.Cli.ProcessCluster;
 namespace RaftSim.Integration.Tests.Tls;
 
 /// <summary>Tests how a running cluster of processes gets TLS between its servers, one server at a time.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class SwitchOverTests
 {
-    // Goal: each server is restarted twice, first with certificates in the upgrade mode and then without that mode. At every
+    // Each server is restarted twice, first with certificates in the upgrade mode and then without that mode. At every
     // step the cluster takes a write and keeps it. In the end a server without a certificate is not accepted.
     [Theory]
     [ClassData(typeof(Engines))]

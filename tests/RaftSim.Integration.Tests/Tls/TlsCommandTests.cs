@@ -15,7 +15,6 @@ public sealed class TlsCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the files of the commands work for a server of the region as they are, and only their owner can read the keys.
     [Fact]
     public async Task Certificates_of_the_commands_work()
     {
@@ -36,7 +35,6 @@ public sealed class TlsCommandTests : IDisposable
         }
     }
 
-    // Goal: a mistake is one line, and no file is written or changed.
     [Fact]
     public async Task Mistakes_change_nothing()
     {
@@ -59,7 +57,6 @@ public sealed class TlsCommandTests : IDisposable
         Assert.Equal(2, Directory.GetFiles(_folder.Path).Length);
     }
 
-    // Goal: a server that other machines can reach warns once, and names the settings that it lacks.
     [Theory]
     [InlineData("127.0.0.1", "127.0.0.1", false, "")]
     [InlineData("10.0.0.1", "10.0.0.1", false, "TLS (--tls-cert-file) and no access control (--acl)")]
@@ -75,7 +72,6 @@ public sealed class TlsCommandTests : IDisposable
         Assert.Equal(missing.Length == 0 ? "" : line, error.ToString());
     }
 
-    // Goal: in a program of one's own, the log has this warning, with the settings of the library.
     [Theory]
     [InlineData("127.0.0.1", "TLS (Tls)", 0)]
     [InlineData("10.0.0.1", "TLS (Tls)", 1)]

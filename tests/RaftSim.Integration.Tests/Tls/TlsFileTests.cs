@@ -14,7 +14,6 @@ public sealed class TlsFileTests : IDisposable
 
     public void Dispose() => _authority.Dispose();
 
-    // Goal: files of other programs work: with a byte-order mark, with Windows line ends, with text before the certificate.
     [Theory]
     [InlineData("bom")]
     [InlineData("crlf")]
@@ -35,7 +34,6 @@ public sealed class TlsFileTests : IDisposable
         using TlsCertificates certificates = TlsCertificates.Open(options);
     }
 
-    // Goal: keys of all usual kinds work, and an encrypted key is refused with the way out.
     [Theory]
     [InlineData("PRIVATE KEY", null)]
     [InlineData("EC PRIVATE KEY", null)]
@@ -58,8 +56,6 @@ public sealed class TlsFileTests : IDisposable
         Assert.Equal(rule is null ? [] : [$"KeyFile \"{options.KeyFile}\": {rule}"], options.Problems());
     }
 
-    // Goal: a certificate that an intermediate authority has signed is accepted with that authority's certificate, and not
-    // without.
     [Fact]
     public void Intermediate_authority_belongs_in_the_file()
     {
@@ -76,7 +72,6 @@ public sealed class TlsFileTests : IDisposable
         Assert.Empty(options.Problems());
     }
 
-    // Goal: each mistake gets one line with the setting, its value and the rule.
     [Fact]
     public void Mistakes_are_reported()
     {
@@ -108,7 +103,6 @@ public sealed class TlsFileTests : IDisposable
             Assert.StartsWith(line, Assert.Single(options.Problems()), StringComparison.Ordinal);
     }
 
-    // Goal: a certificate of a public authority is enough for HTTPS alone.
     [Fact]
     public void Https_alone_needs_no_authority()
     {

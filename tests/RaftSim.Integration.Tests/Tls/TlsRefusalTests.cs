@@ -36,7 +36,6 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
 
     Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
-    // Goal: only a certificate that the authority has signed, for a server of the region and for today, can act as a server.
     [Theory]
     [InlineData("server.global.nomad", 0, 10, null)]
     [InlineData("client.global.nomad", 0, 10, "for client.global.nomad, localhost, not for server.global.nomad")]
@@ -49,7 +48,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         await SendAsync(options, reason);
     }
 
-    // Goal: a certificate of another authority is refused, even if the other side trusts both.
+    // A certificate of another authority is refused, even if the other side trusts both.
     [Fact]
     public async Task Other_authority_is_refused()
     {
@@ -58,7 +57,6 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         await SendAsync(options, $"its certificate is not signed by an authority in {_authority.CaFile}");
     }
 
-    // Goal: a program without a certificate gets nothing.
     [Fact]
     public async Task Client_without_certificate_is_refused()
     {
@@ -70,7 +68,6 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         Assert.EndsWith(": it has no certificate", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
-    // Goal: a server without TLS is refused; both sides log why, in one line and not one for each attempt.
     [Fact]
     public async Task Plain_text_is_refused_without_a_flood()
     {
@@ -95,7 +92,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    // Goal: the same for a server with TLS that meets one without.
+    // The same for a server with TLS that meets one without.
     [Fact]
     public async Task Server_without_tls_is_not_used()
     {
@@ -108,7 +105,6 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: a stranger that begins with TLS and then stops does not keep its connection.
     [Fact]
     public async Task An_incomplete_handshake_times_out()
     {

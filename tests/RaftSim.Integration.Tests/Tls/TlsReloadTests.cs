@@ -15,7 +15,6 @@ public sealed class TlsReloadTests : IDisposable
 
     public void Dispose() => _authority.Dispose();
 
-    // Goal: a new certificate is used from the second check on. Broken files are reported once, and change nothing.
     [Fact]
     public void New_files_are_used_and_broken_ones_are_not()
     {
@@ -40,7 +39,7 @@ public sealed class TlsReloadTests : IDisposable
         Assert.Equal(100, (certificates.ExpiresAt - first).TotalDays, tolerance: 0.01);
     }
 
-    // Goal: a certificate that is not valid yet is used from the day on which it is, and not before: the other servers would
+    // A certificate that is not valid yet is used from the day on which it is, and not before: the other servers would
     // refuse it.
     [Fact]
     public void A_certificate_is_used_when_it_is_valid()
@@ -58,7 +57,6 @@ public sealed class TlsReloadTests : IDisposable
         Assert.Equal(100, (certificates.ExpiresAt - first).TotalDays, tolerance: 0.01);
     }
 
-    // Goal: a renewal that replaces one file after the other is no error.
     [Fact]
     public void Files_may_be_replaced_one_after_the_other()
     {
@@ -72,7 +70,6 @@ public sealed class TlsReloadTests : IDisposable
         Assert.StartsWith("Information: Reloaded ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
     }
 
-    // Goal: the log warns 30 days before the end, each day, and each hour on the last day; then it reports the end.
     [Fact]
     public void Log_warns_before_a_certificate_expires()
     {
@@ -96,7 +93,6 @@ public sealed class TlsReloadTests : IDisposable
         }
     }
 
-    // Goal: servers that exchange messages all the time get a new certificate from a new authority without losing one.
     [Fact]
     public async Task Renewal_under_load_loses_nothing()
     {
@@ -107,10 +103,10 @@ public sealed class TlsReloadTests : IDisposable
         await using TcpTransport b = new(TcpHarness.Quick with { Certificates = certificates }, arrivals.Take);
         a.Start();
         b.Start();
-        using CancellationTokenSource ended = new();
+        using StopSignal ended = new();
         Task sending = Task.Run(() =>
         {
-            for (ulong round = 1; !ended.IsCancellationRequested;)
+            for (ulong round = 1; !ended.IsSet;)
             {
                 round += a.TrySend(Message(b.Address, round)) ? 1UL : 0;
             }
@@ -131,7 +127,7 @@ public sealed class TlsReloadTests : IDisposable
         Assert.True(c.TrySend(Message(b.Address, 0)));
         await arrivals.Other.WaitAsync(Quick.SafetyNet);
         await arrivals.MoreAsync(1_000);
-        await ended.CancelAsync();
+        ended.Set();
         await sending;
         Assert.Equal(0UL, arrivals.Missing);
     }

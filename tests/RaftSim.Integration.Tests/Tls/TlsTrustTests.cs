@@ -27,7 +27,6 @@ public sealed class TlsTrustTests : IDisposable
         _root.Dispose();
     }
 
-    // Goal: each certificate of the CA file ends a chain: between servers, for a caller of the HTTP API, and for a command.
     [Theory]
     [InlineData("middle", "own")]
     [InlineData("middle", "own middle root")]
@@ -53,7 +52,6 @@ public sealed class TlsTrustTests : IDisposable
         }));
     }
 
-    // Goal: files work as editors and other tools write them, for servers and for commands.
     [Theory]
     [InlineData("utf-16")]
     [InlineData("joined")]
@@ -80,7 +78,6 @@ public sealed class TlsTrustTests : IDisposable
         await UseEverywhereAsync(options);
     }
 
-    // Goal: an authority that is no root is checked like one: its signature, its time and its uses.
     [Theory]
     [InlineData("namesake", "its certificate is not signed by an authority in ")]
     [InlineData("expired", "its authority CN=middle expired at ")]
@@ -102,7 +99,6 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains($"TLS failed: {reason}", line, StringComparison.Ordinal);
     }
 
-    // Goal: a server refuses a client of an authority that only has the name of a trusted one. The command names the cause.
     [Fact]
     public async Task A_client_of_another_authority_with_the_same_name_is_refused()
     {
@@ -121,7 +117,7 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains("it may require a -client-cert", line, StringComparison.Ordinal);
     }
 
-    // Goal: a server does not start with a chain that other servers would refuse because of an authority's uses.
+    // A server does not start with a chain that other servers would refuse because of an authority's uses.
     [Fact]
     public void An_authority_for_servers_only_is_refused_at_the_start()
     {
@@ -135,7 +131,7 @@ public sealed class TlsTrustTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: a server does not start with a key that no handshake would succeed with.
+    // A server does not start with a key that no handshake would succeed with.
     [FactOn(Systems.Linux)]
     public void A_curve_that_TLS_lacks_is_refused_at_the_start()
     {
@@ -145,7 +141,6 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains("that this system's TLS accepts: ", Assert.Single(options.Problems()), StringComparison.Ordinal);
     }
 
-    // Goal: a server and a command refuse a file for the same, true reason.
     [Theory]
     [InlineData("der", "cert", "must contain a certificate in PEM form; it is binary, such as DER or PKCS #12")]
     [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is damaged or truncated")]
@@ -179,7 +174,7 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains(reason, Assert.Single(options.Problems()), StringComparison.Ordinal);
     }
 
-    // Goal: an authority with an RSA key and without a key identifier signs certificates, as with Nomad's command.
+    // An authority with an RSA key and without a key identifier signs certificates, as with Nomad's command.
     [Fact]
     public async Task An_authority_created_by_another_tool_can_sign()
     {

@@ -6,7 +6,6 @@ namespace RaftSim.Integration.Tests.Transport;
 
 public sealed class LoopbackTransportTests : TransportConformance
 {
-    // Goal: only one server at a time can use an address.
     [Fact]
     public async Task Address_in_use_is_refused_by_name()
     {

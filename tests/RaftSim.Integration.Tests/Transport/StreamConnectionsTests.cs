@@ -11,7 +11,7 @@ public sealed class StreamConnectionsTests
     private static readonly DiskId _caller = new(1, 1);
     private static readonly DiskId _server = new(2, 2);
 
-    // Goal: a server with an emptied folder does not vote or acknowledge entries in the name of its earlier
+    // A server with an emptied folder does not vote or acknowledge entries in the name of its earlier
     // installation, because it refuses connections that are meant for the earlier folder.
     [Fact]
     public async Task A_server_answers_only_for_its_own_data_folder()
@@ -20,7 +20,7 @@ public sealed class StreamConnectionsTests
         await ConnectAsync(_server, movedTo: default);
     }
 
-    // Goal: a copy of a server cannot ask for votes in the name of the original. A server accepts a caller that is not at its
+    // A copy of a server cannot ask for votes in the name of the original. A server accepts a caller that is not at its
     // configured address only from the address that counts for it.
     [Fact]
     public async Task A_caller_that_has_moved_is_accepted_only_from_its_current_address()
@@ -35,7 +35,11 @@ public sealed class StreamConnectionsTests
         LoopbackHub hub = new();
         await using LoopbackTransport caller = hub.Connect(new("a:2"), static _ => { });
         await using LoopbackTransport server = hub.Connect(new("b:2"), static _ => { });
-        StreamConnections accepting = new(server, _server) { Routes = new([new("a:1", _caller, caller.Address)], default) };
+        StreamConnections accepting = new(server, _server)
+        {
+            Routes = new([new("a:1", _caller, caller.Address)], default),
+            GreetingTimeout = Timeout.InfiniteTimeSpan,
+        };
         StreamConnections calling = new(caller, _caller) { Routes = new([new("b:1", meant, server.Address)], movedTo) };
         await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
 

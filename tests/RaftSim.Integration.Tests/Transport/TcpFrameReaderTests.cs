@@ -9,7 +9,6 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests reading frames from a stream that the network can split anywhere, and the memory that they use.</summary>
 public sealed class TcpFrameReaderTests
 {
-    // Goal: for any sizes and splits, each body is returned complete and in order, and all memory is released.
     [Property(Replay = "1,7")]
     public void Every_body_is_read_completely(NonEmptyArray<PositiveInt> sizes, NonEmptyArray<PositiveInt> cuts)
     {
@@ -37,7 +36,6 @@ public sealed class TcpFrameReaderTests
         Assert.False(reader.IsInFrame);
     }
 
-    // Goal: the length in a header does not reserve memory. The memory grows only with the received data.
     [Fact]
     public void Memory_grows_with_what_has_arrived()
     {
@@ -59,7 +57,6 @@ public sealed class TcpFrameReaderTests
         }
     }
 
-    // Goal: an unfinished frame cannot displace newer ones, and a frame from a stranger cannot displace one from a server.
     [Fact]
     public void The_oldest_frame_of_an_unverified_peer_is_evicted_first()
     {
@@ -79,7 +76,6 @@ public sealed class TcpFrameReaderTests
         Assert.Equal(61, memory.Held);
     }
 
-    // Goal: in a steady stream of large frames, each one is read directly into its final memory without copies.
     [Fact]
     public void Second_large_frame_gets_its_memory_at_once()
     {

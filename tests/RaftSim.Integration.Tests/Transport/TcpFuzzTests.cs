@@ -6,9 +6,9 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Gives damaged bytes to the code that reads a connection between servers.</summary>
+[Collection(Exclusive.Name)]
 public sealed class TcpFuzzTests
 {
-    // Goal: frames are returned or refused, and the length in a header reserves one block at most.
     [Fact]
     public void Any_bytes_give_frames_or_a_one_line_error() =>
         new Fuzz(BytesPerByte: 8, FixedBytes: 64 << 10) { Count = 20_000 }.Bytes(
@@ -31,7 +31,6 @@ public sealed class TcpFuzzTests
             return reader.Fault;
         });
 
-    // Goal: the first line of either side is accepted, or refused in one line that is fit for the log.
     [Theory]
     [InlineData(true, "RaftSim 1 control\n")]
     [InlineData(false, "RaftSim 1 ok\n")]

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests when the system gives up a connection between servers.</summary>
 public sealed class TcpKeepAliveTests
 {
-    // Goal: an idle connection survives two lost keepalives. Unacknowledged data breaks it after the time in the options.
+    // An idle connection survives two lost keepalives. Unacknowledged data breaks it after the time in the options.
     [Theory]
     [InlineData(0.001, 4_000)]
     [InlineData(5, 5_000)]

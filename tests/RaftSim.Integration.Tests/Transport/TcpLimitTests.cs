@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Microsoft.Extensions.Time.Testing;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -7,7 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests that many connections from strangers use few resources, and that servers still get through.</summary>
-public sealed class TcpLimitTests : IAsyncDisposable
+public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
 {
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(1);
 
@@ -16,14 +17,17 @@ public sealed class TcpLimitTests : IAsyncDisposable
     private readonly TcpHarness _world = new();
     private readonly List<RawPeer> _peers = [];
 
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    // The test framework calls only this method.
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
     public async ValueTask DisposeAsync()
     {
         _peers.ForEach(peer => peer.Dispose());
         await _world.DisposeAsync();
     }
 
-    // Goal: strangers that start large frames and never finish them use a limited amount of memory, and a server still
-    // gets the memory it needs.
     [Fact]
     public async Task Incomplete_frames_of_unverified_peers_are_evicted_for_those_of_servers()
     {
@@ -41,21 +45,21 @@ public sealed class TcpLimitTests : IAsyncDisposable
         ServerMessage large = ServerMessage.Of(new ForwardedRequest(
             new(other.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
         Assert.True(other.Send(server.Address, default, Lane.Bulk, large));
-        Assert.Equal(other.Id, (await received.Task.WaitAsync(TimeSpan.FromSeconds(60))).From);
+        Assert.Equal(other.Id, (await received.Task.WaitAsync(Quick.SafetyNet)).From);
     }
 
-    // Goal: the transport does not wait forever for the rest of a frame.
     [Fact]
     public async Task An_incomplete_frame_times_out_and_ends_the_connection()
     {
-        await using TcpTransport server = Start(TcpHarness.Quick);
+        TaskCompletionSource arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using TcpTransport server = Start(TcpHarness.Quick, _ => arrived.TrySetResult());
         RawPeer peer = await IntroduceAsync(server);
         await peer.SayAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
+        await arrived.Task.WaitAsync(Quick.SafetyNet);
         await EndsAsync(peer);
         Assert.Contains("did not arrive within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
 
-    // Goal: a connection that sends a correct greeting and then nothing is closed after a time.
     [Theory]
     [InlineData("control")]
     [InlineData("datagram")]
@@ -66,7 +70,6 @@ public sealed class TcpLimitTests : IAsyncDisposable
         Assert.Contains("no message arrived within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
 
-    // Goal: a server that sends nothing for hours stays connected.
     [Fact]
     public async Task Connection_of_a_quiet_server_stays()
     {
@@ -76,7 +79,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         for (ulong round = 1; round <= 2; round++)
         {
             await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round)));
-            Assert.True(await arrivals.WaitAsync(TimeSpan.FromSeconds(60)));
+            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
             for (int minutes = 0; minutes < 200; minutes++)
             {
                 _time.Advance(TimeSpan.FromMinutes(1));
@@ -86,7 +89,6 @@ public sealed class TcpLimitTests : IAsyncDisposable
         Assert.Empty(_logger.Lines);
     }
 
-    // Goal: any number of idle strangers cannot keep out a server, neither a new one nor one that is already connected.
     [Fact]
     public async Task Unverified_peers_never_lock_out_a_server()
     {
@@ -94,7 +96,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         await using TcpTransport server = Start(TcpHarness.Quick with { IncomingMax = 8 }, _ => arrivals.Release());
         RawPeer early = await IntroduceAsync(server);
         await early.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-        Assert.True(await arrivals.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
         for (int strangers = 0; strangers < 30; strangers++)
         {
             _ = await IntroduceAsync(server);
@@ -103,11 +105,10 @@ public sealed class TcpLimitTests : IAsyncDisposable
         foreach (RawPeer peer in (RawPeer[])[early, await IntroduceAsync(server)])
         {
             await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 2)));
-            Assert.True(await arrivals.WaitAsync(TimeSpan.FromSeconds(60)));
+            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
         }
     }
 
-    // Goal: strangers that send one message each and then nothing cannot keep out a server, either.
     [Fact]
     public async Task Silent_connections_are_evicted_for_new_ones()
     {
@@ -117,11 +118,11 @@ public sealed class TcpLimitTests : IAsyncDisposable
         {
             RawPeer peer = await IntroduceAsync(server);
             await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-            Assert.True(await arrivals.WaitAsync(TimeSpan.FromSeconds(60)));
+            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
         }
     }
 
-    // Goal: strangers do not get any of the few reader threads, which are reserved for servers, so they do not slow
+    // Strangers do not get any of the few reader threads, which are reserved for servers, so they do not slow
     // down the others.
     [Fact]
     public async Task Unverified_peers_get_no_thread()
@@ -141,7 +142,6 @@ public sealed class TcpLimitTests : IAsyncDisposable
             () => other.Send(server.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1)))));
     }
 
-    // Goal: a burst of strangers does not fill the log. It has one line at once, and a later one with the number of the others.
     [Fact]
     public async Task Refusals_of_one_cause_share_a_line()
     {
@@ -162,7 +162,7 @@ public sealed class TcpLimitTests : IAsyncDisposable
         Assert.Equal(3, _logger.Lines.Count);
     }
 
-    // Goal: wrong addresses that strangers give for replies do not use up resources that servers need.
+    // Wrong addresses that strangers give for replies do not use up resources that servers need.
     [Fact]
     public async Task Queues_of_unreachable_addresses_are_evicted_for_reachable_ones()
     {
@@ -176,12 +176,11 @@ public sealed class TcpLimitTests : IAsyncDisposable
         Assert.True(await _world.RunUntilAsync(() => other.Count > 0, () => sender.TrySend(Message(other.Address))));
     }
 
-    // Goal: in the largest possible cluster, no server loses its queue to another one.
     [Fact]
     public void The_largest_cluster_has_a_queue_for_every_server() =>
         Assert.True(TcpHarness.Quick.PeersMax > Limits.ConfigurationServersMax);
 
-    // Goal: a process that may open only a few files reserves some for itself, because it would fail without them.
+    // A process that may open only a few files reserves some for itself, because it would fail without them.
     [Theory]
     [InlineData(100, 16)]
     [InlineData(1_024, 274)]

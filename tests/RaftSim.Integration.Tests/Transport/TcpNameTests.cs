@@ -7,7 +7,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests a server with a name that resolves to several addresses, some of them wrong.</summary>
-public sealed class TcpNameTests : IAsyncDisposable
+public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
@@ -15,10 +15,13 @@ public sealed class TcpNameTests : IAsyncDisposable
     private readonly FakeTimeProvider _time = new();
     private readonly TcpHarness _world = new();
 
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    // The test framework calls only this method.
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
-    // Goal: if an address does not answer, or belongs to a different program, there is time to try the next one. The
-    // correct address is remembered.
     [TheoryOn(Systems.Linux)]
     [InlineData("")]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n")]
@@ -50,7 +53,6 @@ public sealed class TcpNameTests : IAsyncDisposable
         Assert.DoesNotContain(_logger.Lines, line => line.Contains("Cannot reach", StringComparison.Ordinal));
     }
 
-    // Goal: if no address works, the log shows the result for each of them.
     [Fact]
     public async Task Every_address_that_failed_is_reported()
     {
@@ -66,7 +68,7 @@ public sealed class TcpNameTests : IAsyncDisposable
         Assert.Contains("127.0.0.1: no answer within 1s; 127.0.0.2: ", line);
     }
 
-    // Goal: if resolving a name takes longer than the connection timeout, only the first message is delayed.
+    // If resolving a name takes longer than the connection timeout, only the first message is delayed.
     [Fact]
     public async Task Slow_lookup_serves_the_next_attempt()
     {

@@ -14,9 +14,11 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
 
     private TcpTransport Transport => (TcpTransport)_server.Transport!;
 
-    public async Task InitializeAsync()
+    public Task InitializeAsync() => StartAsync(TcpHarness.Quick);
+
+    private async Task StartAsync(TcpTransportOptions options)
     {
-        _world = new(TcpHarness.Quick with { ConnectTimeout = TimeSpan.FromMilliseconds(300) }, _logger);
+        _world = new(options, _logger);
         _server = await _world.StartAsync();
     }
 
@@ -24,7 +26,6 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
 
     Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
-    // Goal: a browser or a port scanner is disconnected with a log entry for the operator, and does no harm.
     [Theory]
     [InlineData("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")]
     [InlineData("\n")]
@@ -40,17 +41,17 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // Goal: a caller that connects and sends nothing cannot keep its connection forever.
     [Fact]
     public async Task A_silent_connection_is_closed()
     {
+        await _world.DisposeAsync();
+        await StartAsync(TcpHarness.Quick with { ConnectTimeout = TimeSpan.FromSeconds(2) });
         using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         Assert.Equal("", await stranger.HearAsync());
         Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"));
         await StillServesAsync();
     }
 
-    // Goal: a server with a different version gets the reason why it is refused.
     [Theory]
     [InlineData("RaftSim 2 control\n", "uses transport version 2")]
     [InlineData("RaftSim 1 express\n", "asks for express, which this server does not accept")]
@@ -64,7 +65,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // Goal: if a server opens a stream to one that does not accept streams yet, it is refused without a warning,
+    // If a server opens a stream to one that does not accept streams yet, it is refused without a warning,
     // because it will try again.
     [Fact]
     public async Task A_stream_that_arrives_too_early_causes_no_warning()
@@ -76,7 +77,6 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // Goal: a frame with an impossible length is refused, and no memory is allocated for it.
     [Theory]
     [InlineData(0)]
     [InlineData(Limits.MessageBytesMax + 1)]
@@ -93,7 +93,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // Goal: a message that was damaged in transit is never delivered (ITransport: never changes one).
+    // A message that was damaged in transit is never delivered (ITransport: never changes one).
     [Fact]
     public async Task Damaged_frame_ends_the_connection()
     {
@@ -107,7 +107,7 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // Goal: during an upgrade, a server skips messages that only newer servers understand, and handles the others.
+    // During an upgrade, a server skips messages that only newer servers understand, and handles the others.
     [Fact]
     public async Task A_message_of_a_newer_format_is_skipped()
     {
@@ -121,7 +121,6 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         Assert.Single(_logger.Lines, line => line.Contains("format version 2 is newer than 1", StringComparison.Ordinal));
     }
 
-    // Goal: frames are recognized wherever the network splits the stream.
     [Fact]
     public async Task Frames_arrive_byte_by_byte()
     {
@@ -139,7 +138,6 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         Assert.True(await _world.RunUntilAsync(() => _server.Count == 2));
     }
 
-    // Goal: if the receiver fails at a message, only the sender's connection is closed, and the process continues.
     [Fact]
     public async Task Failing_receiver_ends_the_connection_only()
     {
@@ -153,7 +151,6 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         using RawPeer again = await RawPeer.IntroducedAsync(transport.BoundEndPoint);
     }
 
-    // Goal: strangers cannot use up all connections, because the oldest one is closed for a new one.
     [Fact]
     public async Task Connections_beyond_the_limit_are_closed()
     {

@@ -1,5 +1,7 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Raft;
@@ -10,7 +12,7 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests how a transport opens, breaks and closes connections.</summary>
 public sealed class TcpTransportTests
 {
-    // Goal: a port that is in use is reported in one line with its address, which the command line can print.
+    // A port that is in use is reported in one line with its address, which the command line can print.
     [Fact]
     public async Task A_port_in_use_is_reported_with_its_address()
     {
@@ -22,7 +24,6 @@ public sealed class TcpTransportTests
         Assert.Equal(first.Address, fault.Address);
     }
 
-    // Goal: an address of another machine is distinguished from a port that is in use.
     [Fact]
     public async Task An_address_of_another_machine_is_reported()
     {
@@ -32,7 +33,6 @@ public sealed class TcpTransportTests
         Assert.Equal("cannot listen at 192.0.2.1:0: this machine does not have that address", fault.Message);
     }
 
-    // Goal: sending before the start or after the end of a transport is refused, and never throws an exception.
     [Fact]
     public async Task Sending_before_the_start_and_after_the_end_is_refused()
     {
@@ -47,7 +47,6 @@ public sealed class TcpTransportTests
         Assert.False(transport.TrySend(Message(new("127.0.0.1:1"))));
     }
 
-    // Goal: a message that cannot be encoded is refused by the sender, and not lost in transit.
     [Fact]
     public async Task Message_that_cannot_be_written_is_refused()
     {
@@ -61,7 +60,6 @@ public sealed class TcpTransportTests
         Assert.True(await world.RunUntilAsync(() => b.Count == 1));
     }
 
-    // Goal: an unreachable server is reported at each attempt but logged only once, and so is its return.
     [Fact]
     public async Task Unreachable_server_is_reported_and_logged_once()
     {
@@ -82,7 +80,6 @@ public sealed class TcpTransportTests
         Assert.Single(logger.Lines, line => line.StartsWith("Warning: Cannot reach", StringComparison.Ordinal));
     }
 
-    // Goal: the log has every reason why a server cannot be reached, for example when something else listens at its port now.
     [Fact]
     public async Task Another_reason_is_logged_too()
     {
@@ -109,7 +106,7 @@ public sealed class TcpTransportTests
         static bool IsWarning(string line) => line.StartsWith("Warning: Cannot reach", StringComparison.Ordinal);
     }
 
-    // Goal: after a failed attempt, old messages are dropped, because they are useless to Raft by then.
+    // After a failed attempt, old messages are dropped, because they are useless to Raft by then.
     [Fact]
     public async Task Failed_attempt_drops_what_waited_for_it()
     {
@@ -134,7 +131,6 @@ public sealed class TcpTransportTests
         Assert.NotEqual(1UL, ((StatsRequest)heard.Message.Body!).Round);
     }
 
-    // Goal: if a different program or an incompatible server answers at an address, the log names the reason.
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
     [InlineData("RaftSim 2 refused\n", "it uses transport version 2, but this server uses 1")]
@@ -151,8 +147,6 @@ public sealed class TcpTransportTests
         Assert.Equal($"Warning: Cannot reach {listener.Address}: {reason}", await logger.LineWithAsync("Cannot reach"));
     }
 
-    // Goal: if a server accepts a connection but reads nothing, the connection is closed after the write timeout and
-    // opened again.
     [Fact]
     public async Task A_stuck_connection_is_closed_and_reopened()
     {
@@ -174,7 +168,6 @@ public sealed class TcpTransportTests
         _ = await logger.LineWithAsync($"The Bulk connection to {listener.Address} ended");
     }
 
-    // Goal: a damaged frame between two servers breaks one connection, and the servers continue.
     [Fact]
     public async Task Corruption_in_transit_is_survived()
     {
@@ -191,14 +184,14 @@ public sealed class TcpTransportTests
         Assert.All(b.Arrived, envelope => Assert.Equal(a.Id, envelope.From));
     }
 
-    // Goal: host names are resolved, and IPv6 addresses are written in brackets.
     [Theory]
     [InlineData("127.0.0.1", "localhost")]
     [InlineData("::1", "[::1]")]
     public async Task Server_is_reached_by_name_and_by_ipv6(string listen, string host)
     {
         IPAddress address = IPAddress.Parse(listen);
-        if (address.AddressFamily == AddressFamily.InterNetworkV6 && !Socket.OSSupportsIPv6)
+        if (address.AddressFamily == AddressFamily.InterNetworkV6 && !NetworkInterface.GetAllNetworkInterfaces()
+            .Any(one => one.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address))))
         {
             return;
         }
@@ -211,7 +204,6 @@ public sealed class TcpTransportTests
         Assert.True(await world.RunUntilAsync(() => a.Count == 1));
     }
 
-    // Goal: the connection to a server that has left the cluster is closed after a time, and opened again if the server returns.
     [Fact]
     public async Task An_idle_connection_is_closed_and_reopened()
     {
@@ -234,7 +226,6 @@ public sealed class TcpTransportTests
         }
     }
 
-    // Goal: a stopped server leaves no threads or connections, and its port is free at once.
     [Fact]
     public async Task Disposal_leaks_nothing()
     {
@@ -259,7 +250,6 @@ public sealed class TcpTransportTests
         await world.OpenAsync(a);
     }
 
-    // Goal: a server stops promptly even if a peer reads nothing and other connections are still being opened.
     [Fact]
     public async Task Disposal_does_not_wait_for_a_stuck_peer()
     {
@@ -283,8 +273,6 @@ public sealed class TcpTransportTests
         await world.CloseAsync(a).WaitAsync(TimeSpan.FromSeconds(30));
     }
 
-    // Goal: many threads can send at once while the receiver restarts repeatedly. There are no exceptions, and every
-    // received message is intact.
     [Fact]
     public async Task Many_threads_send_while_the_receiver_comes_and_goes()
     {
@@ -292,11 +280,11 @@ public sealed class TcpTransportTests
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
         ITransport transport = a.Transport!;
         ServerAddress address = b.Address;
-        using CancellationTokenSource stop = new();
+        using StopSignal stop = new();
         Task[] senders = [.. Enumerable.Range(0, 4).Select(sender => Task.Factory.StartNew(
             () =>
             {
-                while (!stop.IsCancellationRequested)
+                while (!stop.IsSet)
                 {
                     _ = transport.TrySend(Message(address, (Lane)(sender % 3)));
                     Thread.Yield();
@@ -312,12 +300,11 @@ public sealed class TcpTransportTests
         }
 
         await world.CloseAsync(a);
-        await stop.CancelAsync();
+        stop.Set();
         await Task.WhenAll(senders);
         Assert.All(b.Arrived, envelope => Assert.Equal(ServerMessageKind.StatsRequest, envelope.Message.Kind));
     }
 
-    // Goal: invalid options are refused by name before anything starts.
     [Fact]
     public void Options_out_of_range_are_refused()
     {

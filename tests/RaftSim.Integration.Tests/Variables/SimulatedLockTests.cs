@@ -10,13 +10,13 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Variables;
 
 /// <summary>Tests variables in the simulator, and the checker of their locks.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SimulatedLockTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: locks keep their promises under all faults, in worlds where some were released and some expired.
     [Fact]
     public void Locks_survive_all_faults()
     {
@@ -31,7 +31,7 @@ public sealed class SimulatedLockTests : IDisposable
         Assert.Equal(["a lock expired", "a lock was released"], reached);
     }
 
-    // Goal: each rule fails for a bug that all replicas share, so that no other checker can find it. Without one, none fails.
+    // Each rule fails for a bug that all replicas share, so that no other checker can find it. Without one, none fails.
     [Theory]
     [InlineData("none", null)]
     [InlineData("steals", LockChecker.OneHolder)]
@@ -49,7 +49,6 @@ public sealed class SimulatedLockTests : IDisposable
             .FirstOrDefault(found => found is not null));
     }
 
-    // Goal: callers that throw fail the run as the workload, and not as a server.
     [Fact]
     public void A_caller_that_throws_is_named()
     {
@@ -59,7 +58,7 @@ public sealed class SimulatedLockTests : IDisposable
         Assert.StartsWith("the caller threw System.FormatException", violation!.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: the replay of a failure, its shrunk scenario and its fresh process all keep variables. A bridge needs three servers,
+    // The replay of a failure, its shrunk scenario and its fresh process all keep variables. A bridge needs three servers,
     // so the run fails.
     [Fact]
     public async Task Replays_keep_the_option()
@@ -79,7 +78,6 @@ public sealed class SimulatedLockTests : IDisposable
         Assert.EndsWith(" --variables", request.Describe(7), StringComparison.Ordinal);
     }
 
-    // Goal: results with and without variables are not added up.
     [Fact]
     public async Task Results_of_other_worlds_are_not_merged()
     {

@@ -18,12 +18,12 @@ public sealed class TrueAnswerTests
     private const string Blue = """{"Items":{"sky":"blue"}}""";
     private const string Settings = "/v1/operator/autopilot/configuration";
 
-    // Goal: on a server that is cut off, waiting reads and watches fail instead of staying silent. A stale read goes on waiting.
     [Theory]
     [InlineData(Engines.Builtin, true)]
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
+    [Extended]
     public async Task A_wait_fails_without_a_leader(string engine, bool isLeader)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
@@ -53,7 +53,7 @@ public sealed class TrueAnswerTests
         Assert.Equal(200, (await stale.WaitAsync(Quick.SafetyNet)).Status);
     }
 
-    // Goal: after a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
+    // After a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
     // A reader that comes from the old cluster learns that it has lost its place.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -94,7 +94,7 @@ public sealed class TrueAnswerTests
         static ulong IndexOf(Reply reply) => ulong.Parse(TextOf(reply, "ModifyIndex"), CultureInfo.InvariantCulture);
     }
 
-    // Goal: gRPC knows no rules for paths, so only a management token reaches variables there.
+    // gRPC knows no rules for paths, so only a management token reaches variables there.
     [Fact]
     public async Task Raw_calls_need_a_management_token()
     {

@@ -14,7 +14,7 @@ public sealed class VariableAccessTests
 {
     private const string Secret = """{"Items":{"password":"hunter2"}}""";
 
-    // Goal: the closest rule alone decides for "app/db". Each rule is "namespace path capability".
+    // The closest rule alone decides for "app/db". Each rule is "namespace path capability".
     [Theory]
     [InlineData("default app/db read", Read | List)]
     [InlineData("default app list; other * write; default App/* write; default *b*b write", None)]
@@ -35,7 +35,7 @@ public sealed class VariableAccessTests
         Assert.Equal(expected, PathRule.CapabilitiesOf(read.Reverse(), "default", "app/db"));
     }
 
-    // Goal: JSON works, a namespace's own policy says nothing of variables, and a text of version 0.1 has what can be read.
+    // JSON works, a namespace's own policy says nothing of variables, and a text of version 0.1 has what can be read.
     [Theory]
     [InlineData("""{"namespace":{"*":{"policy":"read","variables":{"path":{"*":{"capabilities":["write"]}}}}}}""", Write)]
     [InlineData("""namespace "default" { policy = "write" }""", None)]
@@ -45,7 +45,6 @@ public sealed class VariableAccessTests
     public void Stored_policies_have_their_rules(string text, PathCapabilities expected) =>
         Assert.Equal(expected, PathRule.CapabilitiesOf(PolicyText.ReadPaths(text), "default", "a"));
 
-    // Goal: each request needs its own capability, and only a management token or the holder sees the id of a lock.
     [Theory]
     [InlineData("deny", "403 403 403 403", "")]
     [InlineData("list", "403 403 403 403", "a")]
@@ -76,7 +75,6 @@ public sealed class VariableAccessTests
         Assert.Equal(403, (await api.GetAsync("/v1/vars", secret: "unknown")).Status);
     }
 
-    // Goal: rights in another namespace do not reach the default one through the body; those of the settings count.
     [Theory]
     [InlineData("other", "?namespace=other", 403)]
     [InlineData("default", "", 200)]
@@ -94,7 +92,7 @@ public sealed class VariableAccessTests
         Assert.Equal(status, reply.Status);
     }
 
-    // Goal: pages are full although most variables are hidden, and no next_token names a hidden one.
+    // Pages are full although most variables are hidden, and no next_token names a hidden one.
     [Fact]
     public async Task Pages_have_only_what_the_caller_may_list()
     {
@@ -116,7 +114,6 @@ public sealed class VariableAccessTests
         Assert.Equal(["v17 v27 > default.v37", "v37 v47 > default.v57", "v57 > "], pages);
     }
 
-    // Goal: a read that began with a token does not get a value that is written after the token's end.
     [Fact]
     public async Task A_waiting_read_loses_its_right_with_its_token()
     {
@@ -135,7 +132,7 @@ public sealed class VariableAccessTests
         Assert.Equal(403, (await watch).Status);
     }
 
-    // Goal: a waiting list is not woken by a hidden variable, because its prefix would then reveal that path.
+    // A waiting list is not woken by a hidden variable, because its prefix would then reveal that path.
     [Fact]
     public async Task A_waiting_list_ignores_hidden_variables()
     {

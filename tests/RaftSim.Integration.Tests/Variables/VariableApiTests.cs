@@ -13,7 +13,6 @@ public sealed class VariableApiTests
     private const string Blue = """{"Items":{"sky":"<blue>\n","Sky":"é"}}""";
     private const string Index = "X-Nomad-Index";
 
-    // Goal: what is written through one follower wakes a reader on the other, and survives the leader, with its lock.
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
@@ -46,7 +45,7 @@ public sealed class VariableApiTests
         Assert.Equal(204, (await other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip"))).Status);
     }
 
-    // Goal: each mistake gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
+    // Each mistake gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
     [Fact]
     public async Task Mistakes_get_the_status_and_text_of_Nomad()
     {
@@ -111,7 +110,7 @@ public sealed class VariableApiTests
         Assert.Equal(("a l", before.Text, before.Header(Index)), (AllOf(after, "Path"), after.Text, after.Header(Index)));
     }
 
-    // Goal: the largest variable fits into a command however it is escaped, and broken text is mended as Go does.
+    // The largest variable fits into a command however it is escaped, and broken text is mended as Go does.
     [Fact]
     public async Task Any_text_within_the_limit_is_stored()
     {
@@ -125,7 +124,6 @@ public sealed class VariableApiTests
         Assert.Contains("{\"\uFFFD\":\"\"}", (await api.SendAsync("GET", "/v1/var/odd")).Text, StringComparison.Ordinal);
     }
 
-    // Goal: a waiting read is not repeated for other paths or for a renewal, and ends with its old index when its time is over.
     [Theory]
     [InlineData("var/app/db", 404)]
     [InlineData("vars?prefix=app/", 200)]
@@ -152,7 +150,7 @@ public sealed class VariableApiTests
         Assert.Equal((statusWhenDeleted, deleted.Header(Index)), (woken.Status, woken.Header(Index)));
     }
 
-    // Goal: a reader learns of a restore, although the restored variable has a lower index than the one that it knows.
+    // A reader learns of a restore, although the restored variable has a lower index than the one that it knows.
     [Fact]
     public async Task A_restore_wakes_a_reader()
     {

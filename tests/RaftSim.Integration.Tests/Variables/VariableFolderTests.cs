@@ -15,7 +15,6 @@ public sealed class VariableFolderTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the folder is verified, and its commands are listed by their paths, without a value or the id of a lock.
     [Theory]
     [InlineData("--entries=1..40")]
     [InlineData("--entries=1..40", "--json")]
@@ -33,7 +32,6 @@ public sealed class VariableFolderTests : IDisposable
         Assert.DoesNotMatch("admin|nter2|stored-lock", text);
     }
 
-    // Goal: the commands of another program stop no server, make no variable, and are reported.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Commands_of_another_program_are_reported(string engine)
@@ -52,7 +50,7 @@ public sealed class VariableFolderTests : IDisposable
         Assert.Equal("[]", (await api.SendAsync("GET", "/v1/vars")).Text.Trim());
     }
 
-    // Goal: raftsim stops at the commands of another program instead of dropping them, and that program still finds its state.
+    // raftsim stops at the commands of another program instead of dropping them, and that program still finds its state.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_command_refuses_the_log_of_another_program(string engine)
@@ -68,7 +66,6 @@ public sealed class VariableFolderTests : IDisposable
         Assert.Equal(9, BitConverter.ToInt64((await new RaftClient(owner).ApplyAsync(VersionedMachine.Add)).Span));
     }
 
-    // Goal: the snapshot of another program is refused, and that program still finds its state.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_state_of_another_program_is_refused_and_kept(string engine)

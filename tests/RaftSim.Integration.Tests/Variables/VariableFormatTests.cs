@@ -7,6 +7,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Variables;
 
 /// <summary>The bytes of commands and snapshots, which later releases must go on reading.</summary>
+[Collection(Exclusive.Name)]
 public sealed class VariableFormatTests
 {
     private const string Terms = """{"Id":"x","Ttl":{"Nanos":10000000000},"Delay":{"Nanos":1}}""";
@@ -28,12 +29,11 @@ public sealed class VariableFormatTests
         """{"$type":"release","LockId":"x","Path":"a"}""",
     ];
 
-    // Goal: a snapshot of format 1 loads, and each kind of command in a log still succeeds on it.
     [Fact]
     public void Format_1_is_read() => Assert.All(_commands, command =>
         Assert.Equal(Outcome.Done, Apply(Load(Saved), Encoding.UTF8.GetBytes(command)).Outcome));
 
-    // Goal: a command that passes validation cannot stop the servers, and leaves a state that can be loaded.
+    // A command that passes validation cannot stop the servers, and leaves a state that can be loaded.
     [Fact]
     public void No_valid_command_breaks_the_store() => new Fuzz(BytesPerByte: 200, FixedBytes: 256 << 10) { Count = 2_000 }.Json(
         _commands,
@@ -44,7 +44,6 @@ public sealed class VariableFormatTests
             return Refusal(() => store.ValidateCommand(command)) ?? Use(store, [command]);
         });
 
-    // Goal: a damaged snapshot is refused before it is committed, or gives a state on which every command works.
     [Fact]
     public void No_snapshot_breaks_the_store() => new Fuzz(BytesPerByte: 200, FixedBytes: 256 << 10) { Count = 2_000 }.Texts(
         [Saved],

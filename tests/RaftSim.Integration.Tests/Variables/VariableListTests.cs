@@ -15,7 +15,6 @@ public sealed class VariableListTests
 {
     private static readonly Dictionary<string, string> _items = new(StringComparer.Ordinal) { ["k"] = "v" };
 
-    // Goal: for any rules, the state machine lists exactly the paths that they allow one by one.
     [Fact]
     public void A_list_follows_the_rules()
     {
@@ -42,8 +41,6 @@ public sealed class VariableListTests
             Enumerable.Range(0, 1 + (int)random.Below(4)).Select(_ => letters[(int)random.Below((ulong)letters.Length)]));
     }
 
-    // Goal: a long list arrives whole, in pages of any size. No answer of the state machine is as long as the list, and a caller
-    // that may see nothing makes it write nothing.
     [Fact]
     public async Task A_long_list_is_read_in_parts()
     {
@@ -52,8 +49,11 @@ public sealed class VariableListTests
         await using GuardedApi api = await GuardedApi.OfAsync(measured);
         await api.BootstrapAsync();
         string[] paths = [.. Enumerable.Range(1_000, 2_500).Select(static number => $"v{number}")];
-        await Task.WhenAll(paths.Select(path => new RaftClient(host)
-            .ApplyAsync<VariableCommand, VariableAnswer>(new SetVariable(path, _items), VariableJson.Serializer)));
+        foreach (string[] batch in paths.Chunk(100))
+        {
+            await Task.WhenAll(batch.Select(path => new RaftClient(host)
+                .ApplyAsync<VariableCommand, VariableAnswer>(new SetVariable(path, _items), VariableJson.Serializer)));
+        }
 
         Assert.Equal("[]", (await api.GetAsync("/v1/vars?per_page=1", secret: "")).Text);
         Assert.Equal(0, measured.Most);
@@ -73,7 +73,6 @@ public sealed class VariableListTests
         Assert.Equal(1_001, measured.Most);
     }
 
-    // Goal: 80,000 members cost no memory if they are unknown, and no more than a valid variable if they are its items.
     [Theory]
     [InlineData("{{{0}}}", 10_000)]
     [InlineData("{{\"Items\":{{{0}}}}}", 2_500_000)]

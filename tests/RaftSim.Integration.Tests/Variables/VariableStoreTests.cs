@@ -14,7 +14,6 @@ public sealed class VariableStoreTests
     private readonly IStateMachine _store = new VariableStore();
     private ulong _index;
 
-    // Goal: a write or a deletion with an index succeeds only on that version, and a conflict shows the current one.
     [Fact]
     public void Check_and_set_needs_the_index_of_the_last_change()
     {
@@ -29,7 +28,6 @@ public sealed class VariableStoreTests
         Assert.Equal(6UL, Query(new ReadVariable("a")).Index);
     }
 
-    // Goal: only the holder changes a locked variable, and it may repeat its request.
     [Fact]
     public void A_lock_excludes_all_but_its_holder()
     {
@@ -49,7 +47,6 @@ public sealed class VariableStoreTests
         Assert.Null(_store.WakeAt);
     }
 
-    // Goal: a lock can be renewed for twice its TTL, and ends after the delay, with all others that are due.
     [Fact]
     public void A_lock_ends_after_twice_its_TTL_and_its_delay()
     {
@@ -68,7 +65,6 @@ public sealed class VariableStoreTests
         Assert.Equal(TimeSpan.FromSeconds(44), _store.WakeAt);
     }
 
-    // Goal: a list is ordered by bytes, and has only the paths that were asked for.
     [Theory]
     [InlineData("", "", 9, "B a a-b a/1 a/2 b")]
     [InlineData("a/", "", 9, "a/1 a/2")]
@@ -82,7 +78,6 @@ public sealed class VariableStoreTests
             paths, string.Join(' ', Query(new ListVariables(prefix, from, limit)).Variables.Select(found => found.Path)));
     }
 
-    // Goal: a snapshot has the state at its capture, in whatever pieces it arrives; a part of one is refused.
     [Fact]
     public void A_snapshot_restores_variables_locks_and_the_checksum()
     {
@@ -105,7 +100,6 @@ public sealed class VariableStoreTests
         Assert.Empty(Query(new ListVariables("")).Variables);
     }
 
-    // Goal: nothing enters the log that Apply could not handle, or that breaks a limit.
     [Theory]
     [InlineData("null")]
     [InlineData("""{"Path":"a"}""")]

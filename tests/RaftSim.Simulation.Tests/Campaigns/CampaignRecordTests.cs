@@ -7,8 +7,6 @@ public sealed class CampaignRecordTests
 {
     private static readonly FaultPlan _plan = FaultPlan.Of(FaultKind.Crash, FaultKind.Bridge);
 
-    // Goal: four parts that ran separately can be joined in any order. The result equals one run of all seeds,
-    // including the failures.
     [Fact]
     public void Merged_parts_equal_one_run()
     {
@@ -25,7 +23,6 @@ public sealed class CampaignRecordTests
         Assert.Equal(whole.ToJson(), joined.ToJson());
     }
 
-    // Goal: a record knows which of the requested seeds have not run, also after parts were joined, up to the largest seed.
     [Fact]
     public void Requested_seeds_that_have_not_run_are_known()
     {
@@ -46,7 +43,6 @@ public sealed class CampaignRecordTests
         Assert.Equal($"0..{ulong.MaxValue - 1}", every.Missing.ToString());
     }
 
-    // Goal: parts that do not belong together are rejected with the reason, and the record does not change.
     [Fact]
     public void Parts_that_do_not_belong_together_are_rejected()
     {
@@ -60,7 +56,6 @@ public sealed class CampaignRecordTests
         Assert.Equal(before, record.ToJson());
     }
 
-    // Goal: a damaged file, or one of another kind, is rejected with the value that is wrong.
     [Theory]
     [InlineData("\"Format\": 1", "\"Format\": 2", "format 2 is not 1: another version wrote it")]
     [InlineData("\"Worlds\": 2", "\"Worlds\": 3", "the number of worlds, 3, differs from the number of seeds, 2")]
@@ -79,7 +74,6 @@ public sealed class CampaignRecordTests
         Assert.Equal(reason, error);
     }
 
-    // Goal: a set of seeds is kept as few ranges, up to the largest seed, and no seed can be added twice.
     [Fact]
     public void Seeds_are_kept_as_few_ranges()
     {

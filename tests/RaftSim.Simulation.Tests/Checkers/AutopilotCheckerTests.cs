@@ -36,7 +36,6 @@ public sealed class AutopilotCheckerTests
         Lead(Config);
     }
 
-    // Goal: no false alarm if a removed server was silent for long enough while the leader heard from the others.
     [Fact]
     public void A_removal_within_the_rules_passes()
     {
@@ -45,8 +44,6 @@ public sealed class AutopilotCheckerTests
         Remove(2, Members([0, 1]));
     }
 
-    // Goal: the removal of a server that was heard within the failure timeout is detected. At first, every server has
-    // that much time to be heard.
     [Fact]
     public void A_removal_of_a_live_server_is_detected()
     {
@@ -57,7 +54,6 @@ public sealed class AutopilotCheckerTests
         Assert.Contains("was in contact", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
     }
 
-    // Goal: a leader that removes itself is detected.
     [Fact]
     public void A_leader_that_removes_itself_is_detected()
     {
@@ -66,7 +62,6 @@ public sealed class AutopilotCheckerTests
         Assert.Contains("is the leader", Caught(_safety, () => Remove(0, Members([1, 2]))), StringComparison.Ordinal);
     }
 
-    // Goal: a removal is detected if the clean-up of dead servers is off, or if it would leave fewer than MinQuorum voters.
     [Fact]
     public void A_removal_that_the_settings_forbid_is_detected()
     {
@@ -78,7 +73,6 @@ public sealed class AutopilotCheckerTests
         Caught(_safety, () => Remove(2, Members([0, 1])));
     }
 
-    // Goal: a removal is detected if it would leave only the leader, or no live majority.
     [Fact]
     public void A_removal_that_leaves_no_live_majority_is_detected()
     {
@@ -91,7 +85,7 @@ public sealed class AutopilotCheckerTests
         Caught(_safety, () => Remove(1, Members([0])));
     }
 
-    // Goal: while zones are enabled, removing the last server of a zone is detected even if the server is dead, because
+    // While zones are enabled, removing the last server of a zone is detected even if the server is dead, because
     // the zone would be forgotten. The removal is fine if another server is in the same zone, or if the zone of another
     // server is unknown.
     [Fact]
@@ -113,8 +107,6 @@ public sealed class AutopilotCheckerTests
         Remove(2, Members([0, 1]));
     }
 
-    // Goal: once autopilot has run for long enough, a vote for a non-voter that has not been healthy for the required
-    // time is detected.
     [Fact]
     public void A_premature_promotion_is_detected()
     {
@@ -129,7 +121,7 @@ public sealed class AutopilotCheckerTests
         Promote(2);
     }
 
-    // Goal: no false alarm if an autopilot that has just started promotes a healthy server at once.
+    // No false alarm if an autopilot that has just started promotes a healthy server at once.
     [Fact]
     public void A_young_autopilot_promotes_at_once()
     {
@@ -143,7 +135,6 @@ public sealed class AutopilotCheckerTests
         Caught(_safety, () => Promote(2));
     }
 
-    // Goal: a vote for a read replica is detected, however healthy the replica is.
     [Fact]
     public void A_promotion_of_a_replica_is_detected()
     {
@@ -156,7 +147,6 @@ public sealed class AutopilotCheckerTests
         Assert.Contains("is a read replica", Caught(_safety, () => Promote(2)), StringComparison.Ordinal);
     }
 
-    // Goal: an upgrade may demote voters, but not the leader itself, and not if this leaves no live majority.
     [Fact]
     public void A_demotion_in_an_upgrade_leaves_a_majority_and_the_leader()
     {
@@ -169,7 +159,6 @@ public sealed class AutopilotCheckerTests
         Caught(_safety, () => Act(EventAction.Demote, 2, Members([0, 1], 2)));
     }
 
-    // Goal: a correct state passes, and each wrong value in it is detected.
     [Fact]
     public void An_incorrect_state_is_detected()
     {
@@ -190,7 +179,6 @@ public sealed class AutopilotCheckerTests
         Compute(good);
     }
 
-    // Goal: the time since which a server is healthy may be reset only when its health changes.
     [Fact]
     public void An_unjustified_reset_of_StableSince_is_detected()
     {
@@ -203,7 +191,7 @@ public sealed class AutopilotCheckerTests
         Compute(StateOf(2));
     }
 
-    // Goal: no false alarm if a server is removed in the same step as a state is computed, right after it, and later
+    // No false alarm if a server is removed in the same step as a state is computed, right after it, and later
     // comes back. It then counts as new. This holds for the leader's first state and for later ones.
     [Theory]
     [InlineData(true)]
@@ -224,7 +212,7 @@ public sealed class AutopilotCheckerTests
         Compute(With(StateOf(2), one => one with { Health = new(true, new(_now.Nanos)) }));
     }
 
-    // Goal: no false alarm if one server came back before a new state, and another leaves in the step of that state.
+    // No false alarm if one server came back before a new state, and another leaves in the step of that state.
     [Fact]
     public void Servers_that_leave_before_and_with_a_state_are_distinguished()
     {
@@ -238,7 +226,6 @@ public sealed class AutopilotCheckerTests
         Configure(Members([0], 2));
     }
 
-    // Goal: a report that a server sent to an earlier leader does not count as a current one.
     [Fact]
     public void A_report_from_before_this_leader_is_detected()
     {
@@ -249,7 +236,6 @@ public sealed class AutopilotCheckerTests
         Assert.Contains("did not report", Caught(_health, () => Compute(state)), StringComparison.Ordinal);
     }
 
-    // Goal: callers get a state that a leader had between the request and the reply.
     [Fact]
     public void An_answer_with_an_old_state_is_detected()
     {
@@ -266,7 +252,6 @@ public sealed class AutopilotCheckerTests
 
     private void Meet(int server) => _registry.Observe(new Forge(server).Say(term: 1));
 
-    // Goal: an answer is detected whose zones, upgrade or tags differ from those in the leader's state.
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

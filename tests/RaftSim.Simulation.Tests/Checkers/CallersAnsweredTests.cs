@@ -17,7 +17,6 @@ public sealed class CallersAnsweredTests
 
     public CallersAnsweredTests() => _checker = new CallersAnswered(_ => _now, _ => Duration.Seconds(1), _ => _isApplying);
 
-    // Goal: a server must report an unknown outcome at most one election timeout after it knows the next leader.
     [Theory]
     [InlineData(999, false)]
     [InlineData(1_000, true)]
@@ -29,7 +28,7 @@ public sealed class CallersAnsweredTests
         Step(1, () => AssertSeen(isSeen, write));
     }
 
-    // Goal: a caller may wait longer if the state machine still has to apply its command, if the command was sent to
+    // A caller may wait longer if the state machine still has to apply its command, if the command was sent to
     // the current leader, or if the server has taken no step.
     [Fact]
     public void A_caller_that_has_to_wait_is_no_violation()
@@ -50,7 +49,7 @@ public sealed class CallersAnsweredTests
         AssertSeen(isSeen: false, paused);
     }
 
-    // Goal: a write that was lost with its leader counts as checked whatever reply its caller gets. One that the leader
+    // A write that was lost with its leader counts as checked whatever reply its caller gets. One that the leader
     // answered does not.
     [Fact]
     public void Any_answer_after_a_lost_leader_counts_as_judged()

@@ -38,8 +38,6 @@ public sealed class ChangesDueTests
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
     }
 
-    // Goal: without zones, a stable server that never gets a vote is detected. A server may wait if it is not stable
-    // yet, has not reported, or is a read replica.
     [Fact]
     public void A_stable_server_without_a_vote_is_detected()
     {
@@ -59,8 +57,6 @@ public sealed class ChangesDueTests
         }
     }
 
-    // Goal: a zone without a healthy voter is detected if one of its other servers could vote. One healthy voter is
-    // enough for a zone.
     [Fact]
     public void A_zone_that_is_left_without_a_healthy_voter_is_detected()
     {
@@ -74,8 +70,6 @@ public sealed class ChangesDueTests
         Assert.Contains("zone b has no healthy voter", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
     }
 
-    // Goal: a lost zone without a substitute is detected if a standby of another zone could take its place. One
-    // substitute is enough.
     [Fact]
     public void A_lost_zone_without_a_substitute_is_detected()
     {
@@ -93,7 +87,7 @@ public sealed class ChangesDueTests
         Show(Enough);
     }
 
-    // Goal: no false alarm after a change of members, contacts, settings or leader: autopilot gets the full time again.
+    // No false alarm after a change of members, contacts, settings or leader: autopilot gets the full time again.
     [Fact]
     public void A_change_restarts_the_deadline()
     {
@@ -120,7 +114,7 @@ public sealed class ChangesDueTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: a vote that is given in the same step in which it becomes due counts as checked. A vote that was not due does not.
+    // A vote that is given in the same step in which it becomes due counts as checked. A vote that was not due does not.
     [Theory]
     [InlineData(0, true)]
     [InlineData(95, false)]
@@ -136,7 +130,7 @@ public sealed class ChangesDueTests
         Assert.Equal(isDue, _checker.HasJudged);
     }
 
-    // Goal: the autopilot of a new leader must promote healthy servers at once, until it has run long enough to know
+    // The autopilot of a new leader must promote healthy servers at once, until it has run long enough to know
     // which ones are stable.
     [Fact]
     public void A_new_leader_does_not_wait_for_stability()
@@ -150,7 +144,7 @@ public sealed class ChangesDueTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: no false alarm if autopilot tries a promotion again in each round because Raft refuses it, as the server
+    // No false alarm if autopilot tries a promotion again in each round because Raft refuses it, as the server
     // has not caught up. The same holds for a demotion before it, because a failure ends the round.
     [Theory]
     [InlineData(EventAction.Promote)]
@@ -170,7 +164,7 @@ public sealed class ChangesDueTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: no false alarm if newer servers wait in an upgrade until there are enough of them. Then their votes are
+    // No false alarm if newer servers wait in an upgrade until there are enough of them. Then their votes are
     // due. If upgrades are disabled, they are due at once.
     [Fact]
     public void Newer_servers_are_owed_votes_when_there_are_enough()
@@ -190,7 +184,7 @@ public sealed class ChangesDueTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: no false alarm if only a read replica runs the newest version. The upgrade then waits for other servers with that
+    // No false alarm if only a read replica runs the newest version. The upgrade then waits for other servers with that
     // version. Found by seed 310000194.
     [Fact]
     public void Votes_wait_for_the_version_of_a_replica()
@@ -206,7 +200,6 @@ public sealed class ChangesDueTests
         Caught(_checker, () => Show(Enough));
     }
 
-    // Goal: a dead server that stays for longer than a round is detected.
     [Fact]
     public void A_dead_server_that_is_not_removed_is_detected()
     {
@@ -217,7 +210,7 @@ public sealed class ChangesDueTests
         Assert.Equal("dead-removed", Assert.Throws<ViolationException>(() => Show(1)).Checker);
     }
 
-    // Goal: a voter that autopilot removed is due its vote when it returns in a newer version, even if the leader has
+    // A voter that autopilot removed is due its vote when it returns in a newer version, even if the leader has
     // recorded nothing. One that an operator removed or gave up is not, nor is one whose removal was not observed.
     [Theory]
     [InlineData("autopilot", true)]
@@ -257,7 +250,7 @@ public sealed class ChangesDueTests
         }
     }
 
-    // Goal: no false alarm if more servers voted during an upgrade than before it. They need no replacement, whatever the
+    // No false alarm if more servers voted during an upgrade than before it. They need no replacement, whatever the
     // leader has recorded.
     [Fact]
     public void Voters_that_an_upgrade_adds_do_not_count()
@@ -276,7 +269,6 @@ public sealed class ChangesDueTests
         Show(Enough);
     }
 
-    // Goal: an upgrade that waits for more newer servers than voted before it is detected, whatever the leader has recorded.
     [Fact]
     public void A_count_that_is_too_high_is_detected()
     {
@@ -290,7 +282,7 @@ public sealed class ChangesDueTests
         Assert.Equal("upgrade-ends", Assert.Throws<ViolationException>(() => Show(Enough)).Checker);
     }
 
-    // Goal: no false alarm if the leader counts again after it has promoted servers beside a voter that it had not heard.
+    // No false alarm if the leader counts again after it has promoted servers beside a voter that it had not heard.
     // That voter could have belonged to an earlier upgrade.
     [Fact]
     public void A_voter_of_unknown_version_leaves_the_count_open()
@@ -304,7 +296,7 @@ public sealed class ChangesDueTests
             .Census.Most;
     }
 
-    // Goal: the commit of an admission begins a round of removals at once.
+    // The commit of an admission begins a round of removals at once.
     [Fact]
     public void A_dead_server_that_outlasts_an_admission_is_detected()
     {

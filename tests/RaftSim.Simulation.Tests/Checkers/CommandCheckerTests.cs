@@ -19,7 +19,7 @@ public sealed class CommandCheckerTests
             append: [Entry(1, 1, "a"), Entry(2, 1, "b"), Entry(3, 1, "c")], commit: 3));
     }
 
-    // Goal: state machines that apply different commands at the same index are detected (dissertation §3.2, State
+    // State machines that apply different commands at the same index are detected (dissertation §3.2, State
     // Machine Safety).
     [Fact]
     public void State_machine_safety_detects_another_command_at_an_index()
@@ -31,7 +31,6 @@ public sealed class CommandCheckerTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a command that is skipped, applied twice or applied out of order is detected.
     [Fact]
     public void State_machine_safety_detects_commands_left_out_or_out_of_order()
     {
@@ -45,7 +44,7 @@ public sealed class CommandCheckerTests
             StringComparison.Ordinal);
     }
 
-    // Goal: state machines that return different results are detected, because they are not deterministic.
+    // State machines that return different results are detected, because they are not deterministic.
     [Fact]
     public void State_machine_safety_detects_different_answers()
     {
@@ -56,7 +55,6 @@ public sealed class CommandCheckerTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a command that is applied before it is committed is detected.
     [Fact]
     public void State_machine_safety_detects_commands_that_are_not_committed()
     {
@@ -64,7 +62,6 @@ public sealed class CommandCheckerTests
         Caught(_machines, () => _machines.Applied(Applied(0, 2, 2, "b")));
     }
 
-    // Goal: no false alarm if a restarted server applies its log again.
     [Fact]
     public void State_machine_safety_lets_a_restarted_server_apply_again()
     {
@@ -74,7 +71,6 @@ public sealed class CommandCheckerTests
         _machines.Applied(Applied(0, 2, 1, "b") with { Incarnation = 2 });
     }
 
-    // Goal: a command that was duplicated in transit and applied at two indexes is detected.
     [Fact]
     public void Exactly_once_detects_a_command_at_two_indexes()
     {
@@ -84,7 +80,6 @@ public sealed class CommandCheckerTests
         Caught(checker, () => checker.Applied(Applied(0, 2, 1, "a", sequence: 5)));
     }
 
-    // Goal: a write that is acknowledged before it is committed is detected.
     [Fact]
     public void Durability_detects_an_acknowledgement_without_a_commit()
     {
@@ -93,7 +88,6 @@ public sealed class CommandCheckerTests
         Caught(checker, () => checker.Replied(Reply("d", new CommandReply(new LogIndex(4), default))));
     }
 
-    // Goal: a later leader that lacks an acknowledged write is detected.
     [Fact]
     public void Durability_detects_a_leader_that_lost_an_acknowledged_write()
     {
@@ -106,7 +100,7 @@ public sealed class CommandCheckerTests
         Caught(checker, () => checker.Ended(1, lossy.Say().Now, lossy.Log));
     }
 
-    // Goal: no false alarm if an earlier leader is paused until the end, so that it cannot know the write.
+    // No false alarm if an earlier leader is paused until the end, so that it cannot know the write.
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]

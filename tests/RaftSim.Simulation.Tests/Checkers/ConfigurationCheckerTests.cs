@@ -12,7 +12,7 @@ public sealed class ConfigurationCheckerTests
 
     public ConfigurationCheckerTests() => _checker = new ConfigurationSafety(payload => _known[payload.Span[0]]);
 
-    // Goal: a change of more than one server at a time is detected (dissertation §4.1).
+    // A change of more than one server at a time is detected (dissertation §4.1).
     [Fact]
     public void A_change_of_two_servers_is_detected()
     {
@@ -23,7 +23,6 @@ public sealed class ConfigurationCheckerTests
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(4, 1, Members([0, 1]))])));
     }
 
-    // Goal: a change is detected that drops the name under which a member, or a server that returns, has joined.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -41,7 +40,6 @@ public sealed class ConfigurationCheckerTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a configuration without a voter is detected.
     [Fact]
     public void A_configuration_without_voters_is_detected()
     {
@@ -50,7 +48,7 @@ public sealed class ConfigurationCheckerTests
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(2, 1, Members([], 0))])));
     }
 
-    // Goal: a change that starts before the previous one is committed is detected (dissertation §4.1).
+    // A change that starts before the previous one is committed is detected (dissertation §4.1).
     [Fact]
     public void A_change_on_top_of_one_that_is_not_committed_is_detected()
     {
@@ -61,7 +59,7 @@ public sealed class ConfigurationCheckerTests
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(3, 1, Members([0, 1, 2]))])));
     }
 
-    // Goal: a change by a leader that has not committed an entry of its own term is detected (Ongaro's amendment of 2015).
+    // A change by a leader that has not committed an entry of its own term is detected (Ongaro's amendment of 2015).
     [Fact]
     public void A_change_before_a_commit_of_the_own_term_is_detected()
     {
@@ -71,7 +69,6 @@ public sealed class ConfigurationCheckerTests
         Caught(_checker, () => _checker.Observe(a.Say(append: [Change(3, 2, Members([0, 1, 2], 3))])));
     }
 
-    // Goal: no false alarm if a change was rolled back before the next one.
     [Fact]
     public void A_change_that_was_rolled_back_is_forgotten()
     {
@@ -81,7 +78,7 @@ public sealed class ConfigurationCheckerTests
         _checker.Observe(a.Say(configuration: Members([0]), truncateFrom: 2, append: [Change(2, 2, Members([0, 1]))]));
     }
 
-    // Goal: a server must use the last configuration in its log, from the moment it is appended until it is truncated
+    // A server must use the last configuration in its log, from the moment it is appended until it is truncated
     // (dissertation §4.1).
     [Fact]
     public void A_configuration_that_is_not_the_last_of_the_log_is_detected()
@@ -102,8 +99,6 @@ public sealed class ConfigurationCheckerTests
             new LogIndex(index), new Term(term), EntryKind.Configuration, new[] { (byte)(_known.Count - 1) });
     }
 
-    // Goal: a configuration does not match the set of all servers if a server is missing, is added, has no vote, or has
-    // another address or disk.
     [Fact]
     public void A_configuration_of_other_servers_is_not_that_of_all()
     {

@@ -9,7 +9,6 @@ public sealed class DueChangeTests
 {
     private static readonly AutopilotConfig Zones = AutopilotConfig.Default with { EnableRedundancyZones = true };
 
-    // Goal: with zones enabled, a zone without a voter or with two voters is detected.
     [Fact]
     public void A_zone_without_a_voter_or_with_two_is_detected()
     {
@@ -20,7 +19,7 @@ public sealed class DueChangeTests
         Assert.Equal("zone a has 2 voters", Due(servers, Zones, [0, 1, 2]));
     }
 
-    // Goal: a server that the leader has not heard yet may be of a lost zone, so a second voter of another zone may stay.
+    // A server that the leader has not heard yet may be of a lost zone, so a second voter of another zone may stay.
     [Fact]
     public void An_unknown_server_excuses_an_extra_vote()
     {
@@ -31,7 +30,6 @@ public sealed class DueChangeTests
         Assert.Null(DueChange.In(new Electorate([.. voters, unknown], voters[0].Id, Zones, Headcount.Unknown)));
     }
 
-    // Goal: a server without a zone must vote, and while zones are disabled, every server must.
     [Fact]
     public void A_server_without_a_zone_votes()
     {
@@ -42,7 +40,6 @@ public sealed class DueChangeTests
         Assert.Empty(Due(servers, AutopilotConfig.Default, [0, 1, 2, 3]));
     }
 
-    // Goal: a read replica that votes is detected.
     [Fact]
     public void A_replica_that_votes_is_detected()
     {
@@ -52,7 +49,6 @@ public sealed class DueChangeTests
             "s2 is a read replica and votes", Due(servers, AutopilotConfig.Default, [0, 1, 2]));
     }
 
-    // Goal: an upgrade that stops halfway although there are enough newer servers is detected, unless upgrades are disabled.
     [Fact]
     public void An_upgrade_that_does_not_end_is_detected()
     {
@@ -67,7 +63,7 @@ public sealed class DueChangeTests
         Assert.NotEmpty(Due(servers, off, [2, 3]));
     }
 
-    // Goal: no false alarm if newer servers wait without votes while the old ones vote, because there are too few newer
+    // No false alarm if newer servers wait without votes while the old ones vote, because there are too few newer
     // ones, or none in a zone of an older server.
     [Fact]
     public void Too_few_newer_servers_wait()
@@ -79,7 +75,7 @@ public sealed class DueChangeTests
         Assert.Empty(Due(elsewhere, Zones, [0, 1]));
     }
 
-    // Goal: with zones enabled, an upgrade needs one newer server in each zone, not as many as there are old ones. In
+    // With zones enabled, an upgrade needs one newer server in each zone, not as many as there are old ones. In
     // the end, each zone has one newer voter.
     [Fact]
     public void An_upgrade_with_zones_ends_with_one_new_voter_in_each()
@@ -90,7 +86,6 @@ public sealed class DueChangeTests
         Assert.Equal("zone b has 2 voters", Due(servers, Zones, [3, 4, 5]));
     }
 
-    // Goal: a server's custom version overrides its build version if the settings allow it.
     [Fact]
     public void A_server_is_judged_by_its_custom_version()
     {
@@ -101,7 +96,6 @@ public sealed class DueChangeTests
         Assert.NotEmpty(Due(servers, AutopilotConfig.Default, [1]));
     }
 
-    // Goal: a dead server is due for removal, unless the settings, the budget, the majority or its zone protect it.
     [Fact]
     public void A_dead_server_is_removed_when_it_may_be()
     {
@@ -116,7 +110,6 @@ public sealed class DueChangeTests
         Assert.Empty(Due(servers, Zones, [0, 1], 2));
     }
 
-    // Goal: while an upgrade waits, a newer server is due a vote if it is alone in its zone, or if another zone is lost.
     [Fact]
     public void A_newer_server_votes_where_no_older_one_can()
     {

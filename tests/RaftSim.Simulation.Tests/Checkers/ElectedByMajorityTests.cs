@@ -9,8 +9,6 @@ public sealed class ElectedByMajorityTests
 {
     private readonly ElectedByMajority _checker = new();
 
-    // Goal: a rejection does not count towards a majority, and neither does a vote for another term, for another
-    // candidate or from another disk.
     [Theory]
     [InlineData(4, "id0", 1, false)]
     [InlineData(5, "id2", 1, false)]
@@ -23,7 +21,6 @@ public sealed class ElectedByMajorityTests
         Assert.Contains("leads term 5 with 1 votes of 3 voters", message, StringComparison.Ordinal);
     }
 
-    // Goal: the leader's own vote is required like any other.
     [Fact]
     public void A_leader_that_has_voted_for_another_is_detected()
     {
@@ -31,7 +28,6 @@ public sealed class ElectedByMajorityTests
         Caught(_checker, () => _checker.Observe(Leader(vote: "id2")));
     }
 
-    // Goal: no false alarm if a leader of three has its own vote and another one, however often it reports that it leads.
     [Fact]
     public void A_majority_makes_a_leader()
     {

@@ -18,7 +18,7 @@ public sealed class ElectionsBeginTests
 
     public ElectionsBeginTests() => _checker = new ElectionsBegin(_ => _now, _ => Duration.Seconds(1));
 
-    // Goal: a voter that keeps waiting is detected one step after the step in which it had to start an election.
+    // A voter that keeps waiting is detected one step after the step in which it had to start an election.
     [Fact]
     public void A_voter_that_waits_for_longer_than_two_election_timeouts_is_detected()
     {
@@ -35,7 +35,7 @@ public sealed class ElectionsBeginTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a voter that receives nothing is detected, too, because its announcements show its steps.
+    // A voter that receives nothing is detected, too, because its announcements show its steps.
     [Fact]
     public void A_voter_that_is_cut_off_and_keeps_waiting_is_detected()
     {
@@ -54,8 +54,6 @@ public sealed class ElectionsBeginTests
         Assert.Contains("does not start", Caught(checker, () => checker.Sent(0, announcement)), StringComparison.Ordinal);
     }
 
-    // Goal: the waiting time starts again with a message from a leader, a request for a vote, or a change of its own
-    // state. A server that campaigns or leads need not start an election.
     [Fact]
     public void A_server_that_hears_a_leader_or_campaigns_passes()
     {
@@ -78,7 +76,7 @@ public sealed class ElectionsBeginTests
         Hear(RaftMessageKind.PreVote);
     }
 
-    // Goal: a server that has moved must not campaign until its old address is known to be free. One at its configured
+    // A server that has moved must not campaign until its old address is known to be free. One at its configured
     // address must.
     [Theory]
     [InlineData("s0:1", true)]
@@ -95,7 +93,7 @@ public sealed class ElectionsBeginTests
         Assert.Equal(isOwed, seen is ViolationException);
     }
 
-    // Goal: no false alarm for a paused or busy server, which has taken no step in which it could have started an election.
+    // No false alarm for a paused or busy server, which has taken no step in which it could have started an election.
     [Fact]
     public void A_server_that_takes_no_step_passes()
     {
@@ -106,7 +104,7 @@ public sealed class ElectionsBeginTests
         Hear(RaftMessageKind.Heartbeat);
     }
 
-    // Goal: a server without a vote may wait forever, but a change that removes its vote counts only once it is committed.
+    // A server without a vote may wait forever, but a change that removes its vote counts only once it is committed.
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
@@ -127,7 +125,7 @@ public sealed class ElectionsBeginTests
         }
     }
 
-    // Goal: no false alarm after two configuration changes in one step, because the one in between may have removed the
+    // No false alarm after two configuration changes in one step, because the one in between may have removed the
     // server's vote.
     [Fact]
     public void The_configuration_before_two_simultaneous_changes_is_unknown()
@@ -140,7 +138,7 @@ public sealed class ElectionsBeginTests
         Hear(RaftMessageKind.PreVote);
     }
 
-    // Goal: no false alarm if a new leader removes the configuration in which the server has a vote, and adds another one
+    // No false alarm if a new leader removes the configuration in which the server has a vote, and adds another one
     // without that vote in the same step.
     [Fact]
     public void A_configuration_that_was_removed_gives_no_vote()

@@ -9,7 +9,7 @@ public sealed class EveryCheckerTests
     // These observe a world like checkers, but never report a violation under their own names.
     private static readonly string[] Watchers = ["autopilot", "registry", "states", "times", "service"];
 
-    // Goal: for each cause of a failed run, a test class expects a violation, and names that cause or creates its checker.
+    // For each cause of a failed run, a test class expects a violation, and names that cause or creates its checker.
     [Fact]
     public void Every_checker_is_tripped_by_a_test()
     {

@@ -8,7 +8,7 @@ public sealed class EveryRequestTests
 {
     private const ulong SeedsMax = 300;
 
-    // Goal: every type of request has a row, and every judge of a row watches default worlds.
+    // Every type of request has a row, and every judge of a row watches default worlds.
     [Fact]
     public void Every_type_of_request_has_a_judge()
     {
@@ -21,9 +21,10 @@ public sealed class EveryRequestTests
         Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.Judges.ToHashSet()));
     }
 
-    // Goal: in a few default worlds, leaders and followers receive each kind and serve it, and all of its judges compare
+    // In a few default worlds, leaders and followers receive each kind and serve it, and all of its judges compare
     // something. A kind that names a server or a session is refused, too.
     [Fact]
+    [Extended]
     public void Default_worlds_send_and_judge_every_kind()
     {
         Dictionary<string, KindUse> missing = RequestKinds.All.ToDictionary(kind => kind.Name, Required);

@@ -18,7 +18,6 @@ public sealed class FalseAnswerTests
 
     private string FollowerId => _world.Status(Follower).Self.Value;
 
-    // Goal: no error is accepted for a request that the leader can serve, and no result of another type.
     [Fact]
     public void An_error_without_a_cause_is_detected()
     {
@@ -32,7 +31,6 @@ public sealed class FalseAnswerTests
         Caught("true-answers", new OpenSessionRequest(Duration.Zero), new ErrorReply(ServerErrorKind.NoLeader, ""));
     }
 
-    // Goal: a session is reported as kept only if it is open, and as gone only if it is not.
     [Fact]
     public void A_false_reply_about_a_session_is_detected()
     {
@@ -42,7 +40,6 @@ public sealed class FalseAnswerTests
             new ErrorReply(ServerErrorKind.SessionGone, "") { Reason = ReasonCode.SessionNotOpen });
     }
 
-    // Goal: what a server says about its configuration, itself and its autopilot is compared with the world.
     [Fact]
     public void A_false_status_is_detected()
     {
@@ -54,7 +51,6 @@ public sealed class FalseAnswerTests
         Caught<AgentReply>("status-answers", new GetAgentRequest(), agent => agent with { LeaderContact = Duration.Seconds(1) });
     }
 
-    // Goal: a join counts exactly the servers that have accepted, and does not give up early.
     [Fact]
     public void A_false_join_is_detected()
     {
@@ -63,7 +59,6 @@ public sealed class FalseAnswerTests
         Caught("join-answers", new JoinRequest([_world.AddressOf(Follower)]), new JoinReply(1, "", "in progress"));
     }
 
-    // Goal: a removal that is refused needs a cause, and must not have happened.
     [Fact]
     public void A_false_refusal_of_a_removal_is_detected()
     {
@@ -74,7 +69,6 @@ public sealed class FalseAnswerTests
         Caught("removal-answers", new RemoveServerRequest(FollowerId, null), refusal);
     }
 
-    // Goal: a leader must not remove a live server if all that it was asked for is a force-leave.
     [Fact]
     public void A_force_leave_of_a_live_server_is_detected()
     {
@@ -84,7 +78,6 @@ public sealed class FalseAnswerTests
         Assert.Contains("must spare", Caught("removal-answers", () => { }), StringComparison.Ordinal);
     }
 
-    // Goal: a transfer is refused only for a cause, and its result names the server that was asked for.
     [Fact]
     public void A_false_transfer_is_detected()
     {
@@ -94,12 +87,10 @@ public sealed class FalseAnswerTests
             moved with { To = moved.From, ToAddress = moved.FromAddress });
     }
 
-    // Goal: a wait does not end before its index is applied or its time is up.
     [Fact]
     public void An_early_end_of_a_wait_is_detected() =>
         Caught("wait-answers", new WaitForIndexRequest(new(1)), new WatchReply(LogIndex.Zero, []));
 
-    // Goal: a leader that has to stop must hand over, any server must stop in time, and none may stop without a request.
     [Fact]
     public void A_disorderly_stop_is_detected()
     {
@@ -112,7 +103,7 @@ public sealed class FalseAnswerTests
         void Pretend(int server) => _world.Checkers.Replies!.Handles(_world.At(server), ServerInput.StopRequested());
     }
 
-    // Goal: after the faults, a reply that would be possible under faults is no longer accepted.
+    // After the faults, a reply that would be possible under faults is no longer accepted.
     [Fact]
     public void A_member_that_stays_unknown_is_detected()
     {

@@ -7,7 +7,7 @@ public sealed class HistorySearchTests
 {
     private static readonly RegisterModel Register = new();
 
-    // Goal: for small histories of a register with check-and-set, the search gives the same verdicts as the definition,
+    // For small histories of a register with check-and-set, the search gives the same verdicts as the definition,
     // which tries all orders.
     [Fact]
     public void Register_histories_are_checked_according_to_the_definition() =>
@@ -18,7 +18,7 @@ public sealed class HistorySearchTests
             _ => new RegisterOperation('r', 0, Result: Below(prng, 3)),
         }, static operation => operation with { Result = null });
 
-    // Goal: the same holds for a counter, where every result shows its position.
+    // The same holds for a counter, where every result shows its position.
     [Fact]
     public void Tally_histories_are_checked_according_to_the_definition() =>
         Compare(
@@ -27,7 +27,6 @@ public sealed class HistorySearchTests
             static prng => new TallyOperation(prng.Chance(1, 2), prng.Below(4)),
             static operation => operation with { Count = null });
 
-    // Goal: each object is checked separately, and an impossible operation is named by its position in the whole history.
     [Fact]
     public void The_operation_that_fits_nowhere_is_reported()
     {
@@ -43,7 +42,6 @@ public sealed class HistorySearchTests
         Assert.True(HistorySearch.Judge(Register, history).IsLinearizable);
     }
 
-    // Goal: a write with an unknown outcome may take effect late or never, but not twice and not before it was requested.
     [Fact]
     public void An_unknown_outcome_counts_once_or_never()
     {
@@ -58,12 +56,10 @@ public sealed class HistorySearchTests
             HistorySearch.Judge(Register, [unknown, Sees(1, 20), write, Sees(2, 40), Sees(1, 50)]));
     }
 
-    // Goal: a history in which a reply comes before its request is rejected.
     [Fact]
     public void An_answer_before_its_question_is_refused() => Assert.Throws<ArgumentException>(
         () => HistorySearch.Judge(Register, [new(new('w', 1), 10, 9)]));
 
-    // Goal: the search is fast for a long history with little concurrency. It places each operation about once.
     [Fact]
     public void Ten_thousand_operations_are_placed_about_once_each()
     {
@@ -85,8 +81,6 @@ public sealed class HistorySearchTests
         Assert.InRange(model.Count, 10_000, 1_000_000);
     }
 
-    // Goal: the search gives up after the maximum number of attempts and reports that. With enough attempts, it decides
-    // the same kind of history.
     [Fact]
     public void A_search_that_would_take_too_long_is_abandoned()
     {

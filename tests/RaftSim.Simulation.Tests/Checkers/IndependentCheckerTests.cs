@@ -37,7 +37,7 @@ public sealed class IndependentCheckerTests
     private static readonly string[] _judged =
         ["RaftSim.Autopilot", "RaftSim.Membership", "RaftSim.Raft", "RaftSim.Server", "RaftSim.Storage", "RaftSim.Wire"];
 
-    // Goal: no checker uses logic of the engines that it checks, and the list above contains no unused member.
+    // No checker uses logic of the engines that it checks, and the list above contains no unused member.
     [Fact]
     public void Checkers_do_not_use_the_logic_that_they_check()
     {
@@ -47,8 +47,6 @@ public sealed class IndependentCheckerTests
         Assert.True(_lookUps.SequenceEqual(used), string.Join(", ", used.Except(_lookUps).Concat(_lookUps.Except(used))));
     }
 
-    // Goal: the rule finds calls, computed properties and methods that are passed on as delegates, even inside lambdas.
-    // It ignores plain data.
     [Fact]
     public void A_call_to_checked_logic_is_detected()
     {

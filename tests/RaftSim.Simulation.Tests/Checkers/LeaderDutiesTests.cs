@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests the checkers of what a leader must not put off or leave out.</summary>
 public sealed class LeaderDutiesTests
 {
-    // Goal: a leader that outlasts the timeout without a majority, or with a hanging disk, is detected. The checker is given a
+    // A leader that outlasts the timeout without a majority, or with a hanging disk, is detected. The checker is given a
     // shorter timeout than the servers have.
     [Theory]
     [InlineData(true, "no majority has answered it")]
@@ -33,7 +33,7 @@ public sealed class LeaderDutiesTests
         Assert.Contains(why, found.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: a query must not be answered before a second of three voters has sent something.
+    // A query must not be answered before a second of three voters has sent something.
     [Fact]
     public void A_read_that_no_majority_has_vouched_for_is_detected()
     {

@@ -18,7 +18,7 @@ public sealed class LeasePromisesTests
 
     public LeasePromisesTests() => _checker = new LeasePromises(_ => _now, _ => _promise);
 
-    // Goal: a vote within that time is detected at once, for any candidate and any term, even if it causes no stale read.
+    // A vote within that time is detected at once, for any candidate and any term, even if it causes no stale read.
     [Fact]
     public void A_vote_within_an_election_timeout_of_the_leader_is_detected()
     {
@@ -33,7 +33,6 @@ public sealed class LeasePromisesTests
             StringComparison.Ordinal);
     }
 
-    // Goal: by the server's own clock, the promise ends one election timeout after the last message from the leader.
     [Fact]
     public void A_vote_after_an_election_timeout_passes()
     {
@@ -43,7 +42,7 @@ public sealed class LeasePromisesTests
         Say(term: 4, vote: "id2", leader: "");
     }
 
-    // Goal: a server must also wait after a restart, because it may have made a promise before and forgotten it.
+    // A server must also wait after a restart, because it may have made a promise before and forgotten it.
     [Fact]
     public void A_vote_within_an_election_timeout_of_the_start_is_detected()
     {
@@ -55,7 +54,7 @@ public sealed class LeasePromisesTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a server's vote for itself counts as a vote.
+    // A server's vote for itself counts as a vote.
     [Fact]
     public void A_campaign_during_the_promise_is_detected()
     {
@@ -68,7 +67,7 @@ public sealed class LeasePromisesTests
             StringComparison.Ordinal);
     }
 
-    // Goal: the promise does not apply after the leader has requested an election or asked for votes itself, because it
+    // The promise does not apply after the leader has requested an election or asked for votes itself, because it
     // then holds no lease.
     [Fact]
     public void An_election_that_the_leader_requests_passes()
@@ -95,7 +94,7 @@ public sealed class LeasePromisesTests
         Say(term: 8, vote: "id0", leader: "");
     }
 
-    // Goal: the exceptions also hold for messages that waited for the start of the server, and are handled in its first step.
+    // The exceptions also hold for messages that waited for the start of the server, and are handled in its first step.
     [Fact]
     public void A_leader_may_end_the_promise_in_the_first_step()
     {
@@ -106,7 +105,7 @@ public sealed class LeasePromisesTests
         Say(term: 4, vote: "id2", leader: "");
     }
 
-    // Goal: a new process has no leader, so a request from the leader of the earlier process ends no promise.
+    // A new process has no leader, so a request from the leader of the earlier process ends no promise.
     [Fact]
     public void The_leader_of_an_earlier_process_ends_no_promise()
     {
@@ -119,7 +118,6 @@ public sealed class LeasePromisesTests
         Caught(_checker, () => Say(term: 4, vote: "id2", leader: ""));
     }
 
-    // Goal: a request in the first step ends no promise if its sender is not the leader, or if it was sent to an earlier process.
     [Fact]
     public void Other_early_requests_end_no_promise()
     {
@@ -136,7 +134,7 @@ public sealed class LeasePromisesTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a message that the server refused makes no promise. Nor does one that it handled in the same step as the
+    // A message that the server refused makes no promise. Nor does one that it handled in the same step as the
     // vote, because their order is unknown.
     [Fact]
     public void A_rejected_message_creates_no_promise()
@@ -151,7 +149,6 @@ public sealed class LeasePromisesTests
         Say(term: 4, vote: "id2", leader: "");
     }
 
-    // Goal: without leases, there is no promise.
     [Fact]
     public void Without_leases_there_is_no_promise()
     {

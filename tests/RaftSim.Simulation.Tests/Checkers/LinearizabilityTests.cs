@@ -16,8 +16,6 @@ public sealed class LinearizabilityTests
 
     public LinearizabilityTests() => _checker = new Linearizability(_history, new LastObservedIndex());
 
-    // Goal: a query must include every command that was acknowledged before the query was sent. If its state machine
-    // lacks one, that is detected, whatever index the reply claims.
     [Fact]
     public void A_query_that_misses_an_answered_command_is_detected()
     {
@@ -31,7 +29,6 @@ public sealed class LinearizabilityTests
         Reply(query, 5, "a");
     }
 
-    // Goal: a query that shows an older state than a reply from before it was sent is detected.
     [Fact]
     public void A_query_that_goes_back_in_time_is_detected()
     {
@@ -43,8 +40,6 @@ public sealed class LinearizabilityTests
             "as of index 6, but 7 was already visible", Caught(() => Reply(second, 6, "")), StringComparison.Ordinal);
     }
 
-    // Goal: no false alarm if a query lacks a command that was acknowledged only after the query was sent, or if a
-    // stale query shows an old state.
     [Fact]
     public void Queries_are_checked_only_against_their_guarantees()
     {
@@ -57,7 +52,6 @@ public sealed class LinearizabilityTests
         Reply(stale, 1, "");
     }
 
-    // Goal: even a stale query must show a state that existed.
     [Fact]
     public void A_stale_query_with_an_invented_answer_is_detected()
     {
@@ -66,7 +60,7 @@ public sealed class LinearizabilityTests
         Caught(() => Reply(stale, 1, "no"));
     }
 
-    // Goal: for the simulator's own state machine, the checker computes each result from the committed commands. It
+    // For the simulator's own state machine, the checker computes each result from the committed commands. It
     // detects a count that is equally wrong on all servers, and a query that does not show the state at its index.
     [Fact]
     public void A_tally_that_is_not_that_of_the_log_is_detected()
@@ -77,8 +71,6 @@ public sealed class LinearizabilityTests
         Caught(() => Sees("q", 0, "other"));
     }
 
-    // Goal: a command must have a later index than everything that replies had shown before its request. One with an
-    // earlier index is detected.
     [Fact]
     public void A_command_ordered_before_an_earlier_answer_is_detected()
     {
@@ -90,7 +82,6 @@ public sealed class LinearizabilityTests
         Assert.Contains("9 was already visible", Caught(() => Reply(late, 8)), StringComparison.Ordinal);
     }
 
-    // Goal: a refused command must never be applied, neither before nor after the refusal.
     [Fact]
     public void A_refused_command_that_is_applied_is_detected()
     {
@@ -102,7 +93,7 @@ public sealed class LinearizabilityTests
         Caught(() => Refuse(second));
     }
 
-    // Goal: if several commands have the same bytes, at most as many may be applied as were not refused, and each
+    // If several commands have the same bytes, at most as many may be applied as were not refused, and each
     // result goes to only one caller.
     [Fact]
     public void Commands_with_the_same_bytes_are_counted()
@@ -116,7 +107,6 @@ public sealed class LinearizabilityTests
         Assert.Contains("applied 3 times", Caught(() => Apply("a", 3)), StringComparison.Ordinal);
     }
 
-    // Goal: no false alarm if a command with an unknown outcome is applied once or never.
     [Fact]
     public void An_unknown_outcome_is_applied_once_or_never()
     {
@@ -126,7 +116,6 @@ public sealed class LinearizabilityTests
         Assert.Contains("applied 2 times", Caught(() => Apply("a", 2)), StringComparison.Ordinal);
     }
 
-    // Goal: a caller that gets the result of another command is detected.
     [Fact]
     public void A_result_of_another_command_is_detected()
     {
@@ -141,7 +130,6 @@ public sealed class LinearizabilityTests
         Caught(() => _checker.Replied(new(0, b, new DoneReply())));
     }
 
-    // Goal: a command that was never requested is detected, even if it uses the number of another one.
     [Fact]
     public void A_command_that_no_client_sent_is_detected()
     {
@@ -151,7 +139,7 @@ public sealed class LinearizabilityTests
         Caught(() => Apply("a", 3, number: First with { Number = 2 }));
     }
 
-    // Goal: a command that its caller repeats is one operation. It is applied once, even if an attempt was refused.
+    // A command that its caller repeats is one operation. It is applied once, even if an attempt was refused.
     // Every attempt gets the result from the same index, and the time of the operation starts with the first attempt.
     [Fact]
     public void A_repeated_command_is_one_operation()
@@ -168,7 +156,6 @@ public sealed class LinearizabilityTests
         Caught(() => Apply("a", 4, "yes", First));
     }
 
-    // Goal: a repeated command must not be applied if every attempt was refused.
     [Fact]
     public void A_repeated_command_refused_each_time_is_not_applied()
     {
@@ -177,7 +164,6 @@ public sealed class LinearizabilityTests
         Caught(() => Apply("a", 3, number: First));
     }
 
-    // Goal: a session is named after the log entry that opened it, and each entry opens only one session.
     [Fact]
     public void A_session_that_was_not_opened_is_detected()
     {

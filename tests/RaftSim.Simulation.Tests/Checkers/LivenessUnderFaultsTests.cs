@@ -26,7 +26,7 @@ public sealed class LivenessUnderFaultsTests
         _checker = new LivenessUnderFaults(_world);
     }
 
-    // Goal: a majority that could make progress but does not is detected. Here messages arrive too late, which the
+    // A majority that could make progress but does not is detected. Here messages arrive too late, which the
     // checker does not know.
     [Fact]
     public void A_majority_that_makes_no_progress_is_detected()
@@ -37,7 +37,7 @@ public sealed class LivenessUnderFaultsTests
         Assert.StartsWith("for 20s nothing was committed", violation.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a reachable server that does not follow the leader is detected, even if all others make progress. Here its
+    // A reachable server that does not follow the leader is detected, even if all others make progress. Here its
     // messages arrive too late, which the checker does not know. If the checker knows the fault, it expects nothing.
     [Theory]
     [InlineData(false)]
@@ -62,8 +62,6 @@ public sealed class LivenessUnderFaultsTests
             StringComparison.Ordinal);
     }
 
-    // Goal: if a majority follows a leader undisturbed and a newer term deposes it, that is detected, unless the leader
-    // has requested the election.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -87,7 +85,7 @@ public sealed class LivenessUnderFaultsTests
         Assert.Equal("leaders-stay", Assert.Throws<ViolationException>(() => _checker.Observe(seen)).Checker);
     }
 
-    // Goal: no false alarm if a new leader is deposed by a server that was promised votes before.
+    // No false alarm if a new leader is deposed by a server that was promised votes before.
     [Fact]
     public void A_leader_that_is_not_known_yet_may_be_deposed()
     {
@@ -101,7 +99,6 @@ public sealed class LivenessUnderFaultsTests
             new(leader, 1, _world.DiskOf(leader), before, now, RaftChanges.Role | RaftChanges.Term, new(), led.LastIndex.Next));
     }
 
-    // Goal: no false alarm if no server can exchange messages with a majority of healthy servers, for various reasons.
     [Theory]
     [InlineData("cut")]
     [InlineData("deaf")]
@@ -147,7 +144,7 @@ public sealed class LivenessUnderFaultsTests
         }
     }
 
-    // Goal: no false alarm if a server is paused while its disk is stalled, because the pause does not end the stall.
+    // No false alarm if a server is paused while its disk is stalled, because the pause does not end the stall.
     [Fact]
     public void Servers_that_wait_for_their_disks_need_not_make_progress()
     {
@@ -166,7 +163,6 @@ public sealed class LivenessUnderFaultsTests
         Watch(Duration.Seconds(60));
     }
 
-    // Goal: no false alarm if a world commits an entry from time to time.
     [Fact]
     public void A_world_that_commits_is_alive()
     {
@@ -177,7 +173,7 @@ public sealed class LivenessUnderFaultsTests
         }
     }
 
-    // Goal: no false alarm if a leader commits nothing because it has no requests, or only a write that may have been
+    // No false alarm if a leader commits nothing because it has no requests, or only a write that may have been
     // lost with the previous leader.
     [Fact]
     public void An_idle_leader_is_live()
@@ -187,7 +183,6 @@ public sealed class LivenessUnderFaultsTests
         Watch(Duration.Seconds(60));
     }
 
-    // Goal: no false alarm if an idle leader fails. The time limit for the others starts only then.
     [Fact]
     public void The_time_without_a_leader_starts_when_the_leader_is_lost()
     {
@@ -197,7 +192,7 @@ public sealed class LivenessUnderFaultsTests
         Assert.NotNull(_world.Leader);
     }
 
-    // Goal: no false alarm if requests go to an isolated server, which cannot carry them out.
+    // No false alarm if requests go to an isolated server, which cannot carry them out.
     [Fact]
     public void Requests_to_an_isolated_server_are_ignored()
     {
@@ -210,7 +205,7 @@ public sealed class LivenessUnderFaultsTests
         }
     }
 
-    // Goal: no false alarm while a leader sends its backlog to the follower that it needs, one entry at a time. Two newcomers
+    // No false alarm while a leader sends its backlog to the follower that it needs, one entry at a time. Two newcomers
     // that are not members yet, and a voter that the leader does not reach, have less of the log.
     [Fact]
     public void A_follower_that_catches_up_slowly_is_progress()

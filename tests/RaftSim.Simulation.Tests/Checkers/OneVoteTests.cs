@@ -13,7 +13,6 @@ public sealed class OneVoteTests
     private static readonly ServerAddress CopyAddress = new("copy:1");
     private readonly OneVote _checker = new(server => server == 3);
 
-    // Goal: a leader that needs the vote of a copy for its majority is detected, even if the original has refused its vote.
     [Fact]
     public void A_leader_by_the_vote_of_a_copy_is_detected()
     {
@@ -22,7 +21,6 @@ public sealed class OneVoteTests
         Assert.Contains("leads term 5 by the vote of a copy of id1", message, StringComparison.Ordinal);
     }
 
-    // Goal: no false alarm if a leader has a majority without the vote of the copy.
     [Fact]
     public void A_vote_of_a_copy_that_is_not_needed_does_no_harm()
     {
@@ -31,7 +29,6 @@ public sealed class OneVoteTests
         _checker.Observe(Leads(0, 5));
     }
 
-    // Goal: votes from an earlier term, or from before a restart of the candidate, do not count towards a majority.
     [Fact]
     public void Votes_of_another_term_do_not_count()
     {
@@ -45,11 +42,9 @@ public sealed class OneVoteTests
         Caught(_checker, () => _checker.Observe(Leads(0, 6)));
     }
 
-    // Goal: a copy that becomes leader is detected, whatever votes it has.
     [Fact]
     public void A_copy_that_leads_is_detected() => Caught(_checker, () => _checker.Observe(Leads(3, 5)));
 
-    // Goal: a configuration with a copy as a voter is detected. A copy as a non-voter does no harm.
     [Theory]
     [InlineData(Suffrage.Voter, true)]
     [InlineData(Suffrage.NonVoter, false)]

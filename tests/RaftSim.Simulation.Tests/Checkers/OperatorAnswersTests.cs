@@ -18,8 +18,6 @@ public sealed class OperatorAnswersTests
 
     public OperatorAnswersTests() => _checker = new OperatorAnswers(_history, _shown);
 
-    // Goal: a removal that is reported as done must be committed, after everything that earlier replies have shown.
-    // This holds for removals by id and by address.
     [Fact]
     public void A_removal_that_was_not_committed_is_detected()
     {
@@ -34,7 +32,6 @@ public sealed class OperatorAnswersTests
         Caught(_checker, () => Answer(Asked(new RemoveServerRequest("id2", null)), new DoneReply()));
     }
 
-    // Goal: if a transfer of leadership is reported as done, the server must lead now or have led since the request.
     [Fact]
     public void A_reported_transfer_that_never_happened_is_detected()
     {
@@ -58,7 +55,7 @@ public sealed class OperatorAnswersTests
         Answer(Asked(new TransferLeadershipRequest("id0", null)), Moved(0));
     }
 
-    // Goal: no false alarm if a leader learns only after the request of a successor, which has stopped meanwhile.
+    // No false alarm if a leader learns only after the request of a successor, which has stopped meanwhile.
     [Fact]
     public void A_successor_may_be_gone_when_it_is_named()
     {
@@ -68,7 +65,7 @@ public sealed class OperatorAnswersTests
         Assert.Null(Record.Exception(() => Answer(Asked(new TransferLeadershipRequest("id1", null)), Moved(1))));
     }
 
-    // Goal: no false alarm if a server that was removed before is asked to leave, and a late announcement adds it again
+    // No false alarm if a server that was removed before is asked to leave, and a late announcement adds it again
     // before it answers. A server that is still there cannot have left.
     [Theory]
     [InlineData(true)]

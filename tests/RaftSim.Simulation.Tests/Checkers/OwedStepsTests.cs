@@ -20,7 +20,6 @@ public sealed class OwedStepsTests
     public OwedStepsTests() =>
         _replies = new RepliesOwed(_ => _now, _ => Duration.Seconds(1), _ => _couldAnswer, _ => _isCallerForgotten);
 
-    // Goal: a voter that hears no leader and does not vote for a valid candidate is detected, in the same step or the next one.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -43,7 +42,7 @@ public sealed class OwedStepsTests
         Assert.Contains("did not vote for id1", why, StringComparison.Ordinal);
     }
 
-    // Goal: the leader of an earlier term must get an answer to its heartbeat, from which it learns the newer term.
+    // The leader of an earlier term must get an answer to its heartbeat, from which it learns the newer term.
     [Fact]
     public void An_outdated_leader_that_is_not_notified_is_detected()
     {
@@ -59,8 +58,6 @@ public sealed class OwedStepsTests
         Assert.Contains("has not notified id1 of term 3", why, StringComparison.Ordinal);
     }
 
-    // Goal: no false alarm if the vote is given. No vote is due while the server hears a leader, for a candidate with a
-    // shorter log, after another vote, or if several messages arrive at once.
     [Fact]
     public void A_vote_that_is_not_required_is_not_expected()
     {
@@ -85,7 +82,7 @@ public sealed class OwedStepsTests
         checker.Received(0, Message(RaftMessageKind.Heartbeat, 1, term: 4));
     }
 
-    // Goal: no false alarm if a leader writes an entry in the step in which it is asked for its vote, so that its log is newer.
+    // No false alarm if a leader writes an entry in the step in which it is asked for its vote, so that its log is newer.
     [Fact]
     public void A_leader_that_writes_before_it_is_asked_owes_no_vote()
     {
@@ -97,7 +94,7 @@ public sealed class OwedStepsTests
         checker.Observe(_server.Say(term: 4, role: RaftRole.Follower, append: [Entry(2, 3)]));
     }
 
-    // Goal: no false alarm if a request arrives late, from an address that the candidate is known to have left.
+    // No false alarm if a request arrives late, from an address that the candidate is known to have left.
     [Fact]
     public void A_request_from_a_former_address_is_owed_no_vote()
     {
@@ -114,7 +111,6 @@ public sealed class OwedStepsTests
         Assert.False(checker.HasJudged);
     }
 
-    // Goal: a leader that does not commit an entry although it knows that a majority has it is detected.
     [Fact]
     public void A_missing_commit_is_detected()
     {
@@ -129,7 +125,6 @@ public sealed class OwedStepsTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a late reply from before a server was added again does not replace what the server has acknowledged since.
     [Fact]
     public void A_reply_of_an_earlier_membership_changes_nothing()
     {
@@ -144,8 +139,6 @@ public sealed class OwedStepsTests
         Caught(checker, () => checker.Received(0, Message(RaftMessageKind.HeartbeatReply, 1, term: 3)));
     }
 
-    // Goal: no false alarm if the commit is in time. Entries of earlier terms, and replies from another disk, do not
-    // count towards a majority.
     [Fact]
     public void A_commit_that_is_not_required_is_not_expected()
     {
@@ -163,7 +156,6 @@ public sealed class OwedStepsTests
         checker.Received(0, Message(RaftMessageKind.HeartbeatReply, 1, term: 3));
     }
 
-    // Goal: a follower that does not answer its leader is detected. One that has answered, or waits for its disk, is not.
     [Theory]
     [InlineData(RaftMessageKind.Heartbeat, RaftMessageKind.HeartbeatReply)]
     [InlineData(RaftMessageKind.Append, RaftMessageKind.AppendReply)]
@@ -190,7 +182,7 @@ public sealed class OwedStepsTests
         }
     }
 
-    // Goal: a follower owes no answer to an Append if the leader shows later that it knows the follower's log. The network may
+    // A follower owes no answer to an Append if the leader shows later that it knows the follower's log. The network may
     // have refused the answer, and the leader asks again only if it needs one.
     [Theory]
     [InlineData(4, false)]
@@ -224,7 +216,7 @@ public sealed class OwedStepsTests
         }
     }
 
-    // Goal: a forgotten caller is detected one step after the step in which the reply was due.
+    // A forgotten caller is detected one step after the step in which the reply was due.
     [Fact]
     public void A_forgotten_caller_is_detected()
     {
@@ -239,7 +231,7 @@ public sealed class OwedStepsTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a leader and a follower that exchange no messages although they could are detected. Here they do, but the
+    // A leader and a follower that exchange no messages although they could are detected. Here they do, but the
     // checker is not notified.
     [Theory]
     [InlineData(true)]

@@ -49,7 +49,6 @@ public sealed class PolicyActsTests
         _contacts.Leads(0, new(1));
     }
 
-    // Goal: a vote for a server that is down and silent is detected if it costs the cluster its live quorum.
     [Fact]
     public void A_promotion_that_loses_the_quorum_is_detected()
     {
@@ -61,7 +60,6 @@ public sealed class PolicyActsTests
         Assert.EndsWith("id3, and lost the quorum: 2 of 4 voters are available", why, StringComparison.Ordinal);
     }
 
-    // Goal: when a failed voter is removed, the configuration must record that it is missing.
     [Fact]
     public void A_missing_voter_that_is_not_recorded_is_detected()
     {
@@ -76,7 +74,6 @@ public sealed class PolicyActsTests
         Assert.EndsWith("must keep 2 voters, but it must keep 3", why, StringComparison.Ordinal);
     }
 
-    // Goal: a demotion of a live server that costs the live quorum is detected. A demotion of a dead server is fine.
     [Fact]
     public void A_demotion_that_loses_the_quorum_is_detected()
     {
@@ -88,7 +85,7 @@ public sealed class PolicyActsTests
         Caught(_quorum, () => Act(EventAction.Demote, 2, Members([0, 1, 3, 4], 2)));
     }
 
-    // Goal: no false alarm if a server was heard recently, or runs although no server hears it, because it counts as
+    // No false alarm if a server was heard recently, or runs although no server hears it, because it counts as
     // live. A quorum that is already lost cannot be lost again.
     [Fact]
     public void Available_servers_count_towards_the_quorum()
@@ -104,8 +101,6 @@ public sealed class PolicyActsTests
         Act(EventAction.Promote, 3, Members([0, 1, 2, 3]));
     }
 
-    // Goal: in an upgrade, a demotion of an old voter before the newer servers vote is detected, because the failure
-    // tolerance falls below both its earlier and its final value.
     [Fact]
     public void An_upgrade_that_demotes_too_early_is_detected()
     {
@@ -120,7 +115,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 1, Members([0, 3, 4, 5], 1, 2));
     }
 
-    // Goal: no false alarm if there are fewer newer servers, or some of them are dead. The final failure tolerance is
+    // No false alarm if there are fewer newer servers, or some of them are dead. The final failure tolerance is
     // then lower, and so it may be lower on the way.
     [Fact]
     public void An_upgrade_to_fewer_servers_may_lower_the_tolerance()
@@ -133,7 +128,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 1, Members([0, 3, 4], 1, 2));
     }
 
-    // Goal: no false alarm if an old server gives up its vote to another one in its zone while an upgrade waits,
+    // No false alarm if an old server gives up its vote to another one in its zone while an upgrade waits,
     // whatever the final state will be.
     [Fact]
     public void A_second_voter_of_a_zone_may_go_while_an_upgrade_waits()
@@ -147,7 +142,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 1, Members([0, 2, 3], 1, 4, 5));
     }
 
-    // Goal: no false alarm if a newer server gives up its vote to another one in its zone, although older servers outside the
+    // No false alarm if a newer server gives up its vote to another one in its zone, although older servers outside the
     // zones would add more failure tolerance: the newer ones already replace them.
     [Fact]
     public void A_second_newer_voter_of_a_zone_may_go_in_an_upgrade()
@@ -161,7 +156,6 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 1, Members([0, 2, 3, 4], 1, 5));
     }
 
-    // Goal: a demotion of the only voter of a zone is detected. The second voter of a zone may be demoted.
     [Fact]
     public void A_move_within_zones_that_costs_too_much_is_detected()
     {
@@ -175,7 +169,7 @@ public sealed class PolicyActsTests
         Caught(_tolerance, () => Act(EventAction.Demote, 1, Members([0, 2], 1, 3)));
     }
 
-    // Goal: no false alarm for a non-voter that has not reported its zone yet. It may belong to any zone, so it is not
+    // No false alarm for a non-voter that has not reported its zone yet. It may belong to any zone, so it is not
     // expected to get a vote. Found by seed 310002943.
     [Fact]
     public void Servers_of_unknown_zones_are_expected_to_add_no_votes()
@@ -189,7 +183,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 3, Members([0, 1, 2, 4], 3, 5, 6));
     }
 
-    // Goal: no false alarm if a voter that has been silent since the last state is demoted. It counts as dead, so its
+    // No false alarm if a voter that has been silent since the last state is demoted. It counts as dead, so its
     // vote is no loss.
     [Fact]
     public void A_silent_voter_may_go()
@@ -210,8 +204,6 @@ public sealed class PolicyActsTests
         }
     }
 
-    // Goal: in an upgrade in place, the demotion of a live server is detected if fewer servers run the new version than
-    // voted before. With enough of them, it is fine.
     [Theory]
     [InlineData(2, true)]
     [InlineData(3, false)]
@@ -241,7 +233,7 @@ public sealed class PolicyActsTests
         }
     }
 
-    // Goal: no false alarm if older servers got votes during an upgrade and have just restarted as newer ones. The leader
+    // No false alarm if older servers got votes during an upgrade and have just restarted as newer ones. The leader
     // has not heard their new version yet, and as many newer servers vote as before the upgrade.
     [Fact]
     public void Voters_of_an_upgrade_that_seems_to_continue_are_not_counted()
@@ -259,7 +251,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 4, Members([0, 1, 2, 3], 4, 5));
     }
 
-    // Goal: no false alarm if an operator gives up a voter that autopilot has removed before. It then needs no replacement.
+    // No false alarm if an operator gives up a voter that autopilot has removed before. It then needs no replacement.
     [Fact]
     public void A_voter_that_was_abandoned_after_its_removal_is_not_counted()
     {
@@ -278,8 +270,6 @@ public sealed class PolicyActsTests
             new(configuration.Servers) { Absent = [new(new($"id{absent}"), new(1, (ulong)absent)) { IsMissed = true }] };
     }
 
-    // Goal: the demotion of a healthy server is detected if it leaves its zone without a voter. It is fine if another
-    // voter is left. While zones are disabled, they are no reason for a demotion.
     [Theory]
     [InlineData("b", true, true)]
     [InlineData("c", true, false)]
@@ -296,7 +286,6 @@ public sealed class PolicyActsTests
         Assert.Equal(isWrong, found is ViolationException);
     }
 
-    // Goal: without an upgrade, a demotion is detected unless the zone has another voter, or the server is a read replica.
     [Fact]
     public void A_demotion_without_a_cause_is_detected()
     {
@@ -318,7 +307,6 @@ public sealed class PolicyActsTests
         }
     }
 
-    // Goal: a second voter of a zone is detected unless another zone is lost, and so is a vote for a newer server that must wait.
     [Fact]
     public void A_promotion_without_a_cause_is_detected()
     {
@@ -339,7 +327,6 @@ public sealed class PolicyActsTests
         }
     }
 
-    // Goal: a demotion is detected if it comes before a promotion that is due, or before that of an unhealthy voter.
     [Fact]
     public void A_demotion_out_of_turn_is_detected()
     {
@@ -358,7 +345,7 @@ public sealed class PolicyActsTests
         Act(EventAction.Demote, 1, Members([0, 2, 3, 4, 5], 1));
     }
 
-    // Goal: of an odd number of voters the unhealthy one goes before its successor is promoted, and of an even number after.
+    // Of an odd number of voters the unhealthy one goes before its successor is promoted, and of an even number after.
     [Theory]
     [InlineData(3, EventAction.Demote, false)]
     [InlineData(3, EventAction.Promote, true)]
@@ -380,7 +367,6 @@ public sealed class PolicyActsTests
         Assert.Equal(isWrong, found is ViolationException);
     }
 
-    // Goal: leadership moves only when the leader is the last older voter, and only to a newer one.
     [Theory]
     [InlineData(new[] { 0, 2, 3 }, 2, null)]
     [InlineData(new[] { 0, 1, 2, 3 }, 2, "other older servers still vote")]

@@ -13,7 +13,7 @@ public sealed class PromisesKeptTests
     private readonly PromisesKept _checker = new();
     private readonly Forge _server = new(0);
 
-    // Goal: a server that votes for two candidates in one term is detected, with or without a crash in between
+    // A server that votes for two candidates in one term is detected, with or without a crash in between
     // (dissertation §3.4).
     [Theory]
     [InlineData(false)]
@@ -36,7 +36,7 @@ public sealed class PromisesKeptTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a request for votes counts as a vote for the candidate itself.
+    // A request for votes counts as a vote for the candidate itself.
     [Fact]
     public void A_vote_of_a_candidate_for_another_server_is_detected()
     {
@@ -44,7 +44,7 @@ public sealed class PromisesKeptTests
         Caught(_checker, () => Send(RaftMessageKind.VoteReply, 4, "id1"));
     }
 
-    // Goal: a vote, a term or an acknowledged entry that a crash has lost is detected at once, before it causes further harm.
+    // A vote, a term or an acknowledged entry that a crash has lost is detected at once, before it causes further harm.
     [Theory]
     [InlineData(5, "", 9, "a vote for no server, but had announced its vote for id2")]
     [InlineData(5, "id1", 9, "a vote for id1, but had announced its vote for id2")]
@@ -64,7 +64,7 @@ public sealed class PromisesKeptTests
             StringComparison.Ordinal);
     }
 
-    // Goal: no false alarm for messages that make no promise: rejections, pre-votes, votes in a later term, and
+    // No false alarm for messages that make no promise: rejections, pre-votes, votes in a later term, and
     // messages from another disk.
     [Fact]
     public void Losing_unacknowledged_state_is_no_violation()

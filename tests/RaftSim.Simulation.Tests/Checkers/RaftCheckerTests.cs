@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 // A checker that cannot fail is worthless, so each one gets a run that breaks its promise and one that does not.
 public sealed class RaftCheckerTests
 {
-    // Goal: two leaders in one term are detected, even if the first one has long stepped down (dissertation §3.2,
+    // Two leaders in one term are detected, even if the first one has long stepped down (dissertation §3.2,
     // Election Safety).
     [Fact]
     public void Election_safety_detects_two_leaders_of_one_term()
@@ -26,7 +26,7 @@ public sealed class RaftCheckerTests
         Assert.Equal(2, checker.TermsLed);
     }
 
-    // Goal: a server that forgets its term in a restart and leads the same term again counts as a second leader.
+    // A server that forgets its term in a restart and leads the same term again counts as a second leader.
     [Fact]
     public void Election_safety_detects_a_server_that_leads_a_term_twice()
     {
@@ -37,7 +37,6 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(a.Say(term: 2, role: RaftRole.Leader)));
     }
 
-    // Goal: a term that decreases while a server runs is detected.
     [Fact]
     public void Election_safety_detects_a_decreasing_term()
     {
@@ -47,7 +46,7 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(a.Say(term: 4)));
     }
 
-    // Goal: logs that agree on an entry but not on an earlier one are detected (dissertation §3.5, Log Matching).
+    // Logs that agree on an entry but not on an earlier one are detected (dissertation §3.5, Log Matching).
     [Fact]
     public void Log_matching_detects_logs_that_agree_on_an_entry_but_not_before_it()
     {
@@ -58,7 +57,7 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(b.Say(append: [Entry(1, 1, "y"), Entry(2, 2)])));
     }
 
-    // Goal: the same holds for an entry that is not the first one observed at its index.
+    // The same holds for an entry that is not the first one observed at its index.
     [Fact]
     public void Log_matching_remembers_every_term_of_an_index()
     {
@@ -71,7 +70,6 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(b.Say(append: [Entry(2, 3, "y")])));
     }
 
-    // Goal: terms that decrease along a log are detected.
     [Fact]
     public void Log_matching_detects_decreasing_terms_in_a_log()
     {
@@ -80,7 +78,7 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(a.Say(append: [Entry(1, 2), Entry(2, 1)])));
     }
 
-    // Goal: a leader of a later term that lacks a committed entry is detected (dissertation §3.6.3, Leader Completeness).
+    // A leader of a later term that lacks a committed entry is detected (dissertation §3.6.3, Leader Completeness).
     [Fact]
     public void Leader_completeness_detects_a_later_leader_without_a_committed_entry()
     {
@@ -95,7 +93,7 @@ public sealed class RaftCheckerTests
         Assert.Contains("index 2", Caught(checker, () => checker.Observe(late)), StringComparison.Ordinal);
     }
 
-    // Goal: the same holds if the entry is committed after the later leader was elected.
+    // The same holds if the entry is committed after the later leader was elected.
     [Fact]
     public void Leader_completeness_detects_a_commit_that_a_later_leader_lacks()
     {
@@ -110,7 +108,6 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(commit));
     }
 
-    // Goal: no false alarm if a leader of an earlier term is elected late and lacks the entries of later terms.
     [Fact]
     public void Leader_completeness_allows_a_late_leader_of_an_earlier_term()
     {
@@ -123,7 +120,7 @@ public sealed class RaftCheckerTests
         Observe(b.Say(term: 4, role: RaftRole.Leader), history, checker);
     }
 
-    // Goal: a leader that rewrites its own log is detected (dissertation §3.2, Leader Append-Only).
+    // A leader that rewrites its own log is detected (dissertation §3.2, Leader Append-Only).
     [Fact]
     public void Leader_append_only_detects_a_leader_that_rewrites_its_log()
     {
@@ -134,7 +131,7 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(a.Say(truncateFrom: 3, append: [Entry(3, 2, "other")])));
     }
 
-    // Goal: a server that commits a different entry at the same index is detected (dissertation §3.6).
+    // A server that commits a different entry at the same index is detected (dissertation §3.6).
     [Fact]
     public void Committed_never_changes_detects_two_commits_of_one_index()
     {
@@ -146,7 +143,6 @@ public sealed class RaftCheckerTests
             checker, () => checker.Observe(b.Say(append: [Entry(1, 1), Entry(2, 3)], commit: 2))), StringComparison.Ordinal);
     }
 
-    // Goal: a commit index that decreases or exceeds the log is detected, and so is a change to a committed entry.
     [Fact]
     public void Committed_never_changes_detects_commits_that_go_back_or_beyond_the_log()
     {
@@ -160,7 +156,7 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(c.Say(truncateFrom: 2)));
     }
 
-    // Goal: a leader that commits an entry before it is durable on a majority is detected (dissertation §3.6.2).
+    // A leader that commits an entry before it is durable on a majority is detected (dissertation §3.6.2).
     [Fact]
     public void Committed_on_quorum_detects_a_commit_that_a_majority_does_not_hold()
     {
@@ -174,8 +170,6 @@ public sealed class RaftCheckerTests
         Caught(checker, () => checker.Observe(leader.Say(commit: 2)));
     }
 
-    // Goal: no false alarm if the majority includes the disk of a stopped server, or if it is a majority of the
-    // previous configuration.
     [Fact]
     public void Committed_on_quorum_counts_disks_of_servers_that_are_down()
     {
@@ -188,7 +182,6 @@ public sealed class RaftCheckerTests
         checker.Observe(leader.Say(configuration: Members([0, 1, 2, 3]), commit: 1));
     }
 
-    // Goal: non-voters do not count towards the majority.
     [Fact]
     public void Committed_on_quorum_does_not_count_non_voters()
     {

@@ -20,8 +20,6 @@ public sealed class ReadsSeeCommitsTests
         _history.Observe(new Forge(0).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1)], commit: 3));
     }
 
-    // Goal: a reply that lacks an entry committed before the request is detected, even if that entry was never reported
-    // to a caller.
     [Fact]
     public void An_answer_older_than_the_commit_index_is_detected()
     {
@@ -31,7 +29,6 @@ public sealed class ReadsSeeCommitsTests
         Answer(query, 3);
     }
 
-    // Goal: no false alarm for stale queries, which promise nothing.
     [Fact]
     public void Reads_are_checked_only_against_their_guarantees()
     {
@@ -40,7 +37,6 @@ public sealed class ReadsSeeCommitsTests
         Answer(stale, 1);
     }
 
-    // Goal: each query is checked by the time of its own request, even if another query has the same bytes.
     [Fact]
     public void Queries_with_the_same_bytes_are_distinguished()
     {

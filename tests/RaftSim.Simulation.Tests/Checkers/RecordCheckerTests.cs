@@ -26,7 +26,6 @@ public sealed class RecordCheckerTests
         _after = _world.Ask<RecordsReply>(_leader, new GetRecordsRequest("acl/"));
     }
 
-    // Goal: a deleted token never comes back, whether the reply is old, claims to be new, or leaves out the deletion.
     [Fact]
     public void A_deleted_token_in_a_reply_is_detected()
     {
@@ -39,7 +38,6 @@ public sealed class RecordCheckerTests
         Caught(_records, () => Answer(changes with { }, new RecordsReply(_after.Index, null)));
     }
 
-    // Goal: a reply must not hide a token that exists, or send records to a caller that has them.
     [Fact]
     public void A_missing_token_and_a_needless_list_are_detected()
     {
@@ -49,7 +47,6 @@ public sealed class RecordCheckerTests
         Caught(_records, () => Answer(new GetRecordsRequest("acl/") { Known = _after.Index }, _after));
     }
 
-    // Goal: of two equal conditional writes only the first wins, and each caller is told its own outcome.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -73,7 +70,6 @@ public sealed class RecordCheckerTests
         Caught(_records, () => _records.Replied(new(_leader, forged, new WriteRecordsReply(!isFirst, index))));
     }
 
-    // Goal: a write that is in the log must not be reported as refused.
     [Fact]
     public void A_refused_write_in_the_log_is_detected()
     {
@@ -82,7 +78,7 @@ public sealed class RecordCheckerTests
         Caught(_records, () => _records.Replied(new(_leader, write, new ErrorReply(ServerErrorKind.Refused, "no"))));
     }
 
-    // Goal: the records of a server are compared with the log, even if no caller reads them.
+    // The records of a server are compared with the log, even if no caller reads them.
     [Fact]
     public void A_server_with_other_records_is_detected()
     {
@@ -91,7 +87,7 @@ public sealed class RecordCheckerTests
         Assert.Equal("record-history", failure.Result?.Violation?.Checker);
     }
 
-    // Goal: a follower that lags may allow a read by its own copy. It may allow a change only if its leader has not answered.
+    // A follower that lags may allow a read by its own copy. It may allow a change only if its leader has not answered.
     [Fact]
     public void A_change_that_is_allowed_by_an_old_copy_is_detected()
     {
@@ -105,7 +101,6 @@ public sealed class RecordCheckerTests
         Caught(_tokens, () => _tokens.Decided(check, old with { IsComplete = false }, isAllowedRead: false));
     }
 
-    // Goal: after a restart, a server must not accept a token whose deletion is in its log.
     [Fact]
     public void A_copy_that_is_older_than_the_log_at_the_start_is_detected()
     {
@@ -117,7 +112,6 @@ public sealed class RecordCheckerTests
         Caught(_tokens, () => _tokens.Decided(check, CopyOf(_before), isAllowedRead: true));
     }
 
-    // Goal: a reply that arrives after a newer one does not bring a deleted token back into the copy.
     [Fact]
     public void A_copy_ignores_a_late_reply() =>
         Assert.Equal(["acl/b"], CopyOf(_after).With(_before, isStale: true).Known.Records.Keys);

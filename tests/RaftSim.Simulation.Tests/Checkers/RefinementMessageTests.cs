@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests messages that no action of Raft would send in the server's state.</summary>
 public sealed class RefinementMessageTests
 {
-    // Goal: a message must carry the sender's term, which must already be durable. A pre-vote must carry the next term
+    // A message must carry the sender's term, which must already be durable. A pre-vote must carry the next term
     // (§3.3, §9.6).
     [Theory]
     [InlineData(RaftMessageKind.HeartbeatReply, 4)]
@@ -21,7 +21,7 @@ public sealed class RefinementMessageTests
         scene.Objects($"of term {term}, but was in term 3", () => scene.Send(kind, term, index: 2, logTerm: 3));
     }
 
-    // Goal: a candidate must report the actual end of its log (§3.6.1).
+    // A candidate must report the actual end of its log (§3.6.1).
     [Theory]
     [InlineData(3, 3)]
     [InlineData(2, 4)]
@@ -31,7 +31,7 @@ public sealed class RefinementMessageTests
         scene.Objects("asks for votes in term 4", () => scene.Send(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm));
     }
 
-    // Goal: the same holds for pre-votes (§9.6). A violation is detected when the next step begins.
+    // The same holds for pre-votes (§9.6). A violation is detected when the next step begins.
     [Fact]
     public void A_pre_candidate_that_misreports_its_log_is_detected()
     {
@@ -43,7 +43,7 @@ public sealed class RefinementMessageTests
         other.Objects("asks for pre-votes in term 3", () => other.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
-    // Goal: a request for pre-votes may have to wait until the term is durable. It reports the log from the time when
+    // A request for pre-votes may have to wait until the term is durable. It reports the log from the time when
     // it was created, even if it was created again for a newer term and the log has changed since (seed 90074628).
     [Fact]
     public void A_pre_vote_that_waited_for_the_disk_may_report_the_earlier_log()
@@ -60,7 +60,7 @@ public sealed class RefinementMessageTests
         scene.Objects("asks for pre-votes in term 4", () => scene.Hear(RaftMessageKind.Heartbeat, 4));
     }
 
-    // Goal: a candidate marks its election as a transfer if, and only if, the leader has requested it (§4.2.3).
+    // A candidate marks its election as a transfer if, and only if, the leader has requested it (§4.2.3).
     [Fact]
     public void An_unrequested_transfer_is_detected()
     {
@@ -74,7 +74,7 @@ public sealed class RefinementMessageTests
         called.Objects("as a normal candidate", () => called.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3));
     }
 
-    // Goal: a server may only send a vote that it gave in an earlier step, so that the vote can be durable (§3.4, figure 3.1).
+    // A server may only send a vote that it gave in an earlier step, so that the vote can be durable (§3.4, figure 3.1).
     [Fact]
     public void A_vote_that_was_not_given_before_is_detected()
     {
@@ -83,7 +83,7 @@ public sealed class RefinementMessageTests
         scene.Objects("had given it to no server", () => scene.Send(RaftMessageKind.VoteReply, 3));
     }
 
-    // Goal: a follower must not acknowledge more than this leader has sent, nor more than is durable (§3.5).
+    // A follower must not acknowledge more than this leader has sent, nor more than is durable (§3.5).
     [Theory]
     [InlineData(5, 4)]
     [InlineData(4, 3)]
@@ -96,7 +96,7 @@ public sealed class RefinementMessageTests
         scene.Objects($"acknowledges index {index}", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
-    // Goal: a follower must not acknowledge entries after the end of an Append, because they may differ from the
+    // A follower must not acknowledge entries after the end of an Append, because they may differ from the
     // leader's (figure 3.1).
     [Fact]
     public void An_acknowledgement_beyond_the_end_of_an_append_is_detected()
@@ -107,7 +107,6 @@ public sealed class RefinementMessageTests
         scene.Objects("known to match the leader's up to 2", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
-    // Goal: only a leader may send a leader's messages. A candidate that sends one must be leader at the end of the step.
     [Theory]
     [InlineData(RaftMessageKind.Append)]
     [InlineData(RaftMessageKind.Heartbeat)]
@@ -122,7 +121,7 @@ public sealed class RefinementMessageTests
         candidate.Objects("acts as its leader", () => candidate.Hear(RaftMessageKind.VoteReply, 4));
     }
 
-    // Goal: an Append must contain entries of the leader's log, together with the entry that precedes them there (§3.5).
+    // An Append must contain entries of the leader's log, together with the entry that precedes them there (§3.5).
     [Theory]
     [InlineData(1, 3, 3)]
     [InlineData(1, 1, 2)]
@@ -135,7 +134,7 @@ public sealed class RefinementMessageTests
             RaftMessageKind.Append, 4, index: previous, logTerm: previousTerm, entries: entries));
     }
 
-    // Goal: if a leader appends and sends entries in the same step, they are compared with its log after that step.
+    // If a leader appends and sends entries in the same step, they are compared with its log after that step.
     [Fact]
     public void An_append_of_entries_that_are_not_in_the_log_is_detected()
     {
@@ -145,7 +144,7 @@ public sealed class RefinementMessageTests
         scene.Objects("sends entries after index 3", () => scene.Say(append: [Entry(4, 4)]));
     }
 
-    // Goal: a leader must not report a commit index beyond its own. For a snapshot, the commit index is the end of the
+    // A leader must not report a commit index beyond its own. For a snapshot, the commit index is the end of the
     // snapshot (§3.5, §5.3).
     [Theory]
     [InlineData(RaftMessageKind.Append)]
@@ -157,7 +156,6 @@ public sealed class RefinementMessageTests
         scene.Objects("reports that index 2 is committed", () => scene.Hear(RaftMessageKind.AppendReply, 4));
     }
 
-    // Goal: a heartbeat must not report a commit index beyond the entries that its receiver has acknowledged in this term.
     [Fact]
     public void A_heartbeat_with_too_high_a_commit_index_is_detected()
     {
@@ -170,7 +168,7 @@ public sealed class RefinementMessageTests
         scene.Objects("log to match only up to 2", () => scene.Send(RaftMessageKind.Heartbeat, 4, to: 2, commit: 3));
     }
 
-    // Goal: a leader that remains in office may only call a server with its whole log to campaign (§3.10). One that
+    // A leader that remains in office may only call a server with its whole log to campaign (§3.10). One that
     // steps down may call the best available server.
     [Fact]
     public void TimeoutNow_to_a_server_that_lacks_entries_is_detected()
@@ -184,7 +182,7 @@ public sealed class RefinementMessageTests
         leaving.Say(role: RaftRole.Follower);
     }
 
-    // Goal: a message for an earlier installation of the server, with another disk, does not justify any change.
+    // A message for an earlier installation of the server, with another disk, does not justify any change.
     [Fact]
     public void A_message_for_another_disk_explains_nothing()
     {
@@ -193,7 +191,6 @@ public sealed class RefinementMessageTests
         scene.Objects("went from term 3 to 5", () => scene.Say(term: 5));
     }
 
-    // Goal: no false alarm if more messages arrive than the checker can remember.
     [Fact]
     public void Messages_beyond_the_capacity_of_the_model_are_no_violation()
     {

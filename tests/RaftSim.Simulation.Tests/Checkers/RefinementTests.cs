@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// </summary>
 public sealed class RefinementTests
 {
-    // Goal: a new term must come from a message or an election (dissertation §3.3).
+    // A new term must come from a message or an election (dissertation §3.3).
     [Fact]
     public void A_term_that_no_server_has_sent_is_detected()
     {
@@ -22,7 +22,7 @@ public sealed class RefinementTests
         Assert.StartsWith("server 0 went from term 3 to 6", violation.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a server must not adopt the term of a pre-vote, which may never begin (§9.6).
+    // A server must not adopt the term of a pre-vote, which may never begin (§9.6).
     [Fact]
     public void A_term_of_a_pre_vote_is_detected()
     {
@@ -31,7 +31,7 @@ public sealed class RefinementTests
         scene.Objects("went from term 3 to 4", () => scene.Say(term: 4));
     }
 
-    // Goal: a candidate must have asked for pre-votes and received a majority of them, since its start and for this term (§9.6).
+    // A candidate must have asked for pre-votes and received a majority of them, since its start and for this term (§9.6).
     [Theory]
     [InlineData(false, 4)]
     [InlineData(true, 5)]
@@ -47,7 +47,7 @@ public sealed class RefinementTests
         scene.Objects("it won no pre-vote", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
-    // Goal: only the leader of the previous term may call a server to campaign (§3.10).
+    // Only the leader of the previous term may call a server to campaign (§3.10).
     [Theory]
     [InlineData(3, 2)]
     [InlineData(2, 1)]
@@ -59,7 +59,7 @@ public sealed class RefinementTests
         scene.Objects("no leader of the previous term", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
-    // Goal: a server must not campaign if a committed configuration gives it no vote (§4.2.2).
+    // A server must not campaign if a committed configuration gives it no vote (§4.2.2).
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -74,7 +74,7 @@ public sealed class RefinementTests
             vote: isCalled ? "id0" : ""));
     }
 
-    // Goal: a server may only vote for a candidate that has asked for its vote in that term, and only once (§3.4).
+    // A server may only vote for a candidate that has asked for its vote in that term, and only once (§3.4).
     [Fact]
     public void An_unrequested_vote_is_detected()
     {
@@ -84,7 +84,7 @@ public sealed class RefinementTests
         scene.Objects("voted for id2 in term 4, which has not asked", () => scene.Say(term: 4, vote: "id2"));
     }
 
-    // Goal: a vote must not change once it is given, even if it has not been sent yet (§3.4).
+    // A vote must not change once it is given, even if it has not been sent yet (§3.4).
     [Theory]
     [InlineData("id2")]
     [InlineData("")]
@@ -98,7 +98,7 @@ public sealed class RefinementTests
         scene.Objects("where it had one for id1", () => scene.Say(vote: vote));
     }
 
-    // Goal: a server must not vote for a candidate with an older log. The last term decides, then the length (§3.6.1).
+    // A server must not vote for a candidate with an older log. The last term decides, then the length (§3.6.1).
     [Theory]
     [InlineData(9, 2)]
     [InlineData(1, 3)]
@@ -109,7 +109,7 @@ public sealed class RefinementTests
         scene.Objects("and its own at 2 with term 3", () => scene.Say(term: 4, vote: "id1"));
     }
 
-    // Goal: roles must follow each other as in figure 3.3. A leader must have been a candidate in the same term.
+    // Roles must follow each other as in figure 3.3. A leader must have been a candidate in the same term.
     [Theory]
     [InlineData(RaftRole.Leader)]
     [InlineData(RaftRole.Candidate)]
@@ -119,8 +119,6 @@ public sealed class RefinementTests
         scene.Objects("but was Follower in term 3", () => scene.Say(role: role));
     }
 
-    // Goal: a candidate may only give up for a newer term or for the leader of its own term, and a leader must not ask
-    // for pre-votes.
     [Fact]
     public void A_candidate_that_steps_down_without_a_leader_is_detected()
     {
@@ -131,7 +129,7 @@ public sealed class RefinementTests
         other.Objects("asks for pre-votes", () => other.Say(role: RaftRole.PreCandidate));
     }
 
-    // Goal: a server may only follow a leader from which it has received a message (§3.5).
+    // A server may only follow a leader from which it has received a message (§3.5).
     [Fact]
     public void Following_a_leader_that_sent_no_message_is_detected()
     {
@@ -140,7 +138,7 @@ public sealed class RefinementTests
         scene.Objects("follows id2 in term 3", () => scene.Say(leader: "id2"));
     }
 
-    // Goal: a follower may only append entries that a leader has sent, without any change (§3.5).
+    // A follower may only append entries that a leader has sent, without any change (§3.5).
     [Theory]
     [InlineData(3, 3, "other")]
     [InlineData(3, 2, "")]
@@ -153,7 +151,7 @@ public sealed class RefinementTests
         scene.Objects("which no leader has sent", () => scene.Say(append: added));
     }
 
-    // Goal: a follower may only remove entries if a leader has sent different ones for their indexes, and not because
+    // A follower may only remove entries if a leader has sent different ones for their indexes, and not because
     // an Append ends before them (§3.5).
     [Fact]
     public void A_log_that_is_cut_without_a_conflict_is_detected()
@@ -163,7 +161,7 @@ public sealed class RefinementTests
         scene.Objects("dropped its log from index 3 on", () => scene.Say(truncateFrom: 3));
     }
 
-    // Goal: a leader may only append entries of its own term, starting with a no-op (§3.5, §6.4).
+    // A leader may only append entries of its own term, starting with a no-op (§3.5, §6.4).
     [Fact]
     public void A_leader_that_appends_something_else_is_detected()
     {
@@ -173,7 +171,6 @@ public sealed class RefinementTests
         scene.Objects("an entry of term 3", () => scene.Say(append: [Entry(4, 3)]));
     }
 
-    // Goal: the log must not change while a server is a candidate, nor when it becomes leader.
     [Fact]
     public void A_change_to_the_log_of_a_candidate_is_detected()
     {
@@ -181,7 +178,7 @@ public sealed class RefinementTests
         scene.Objects("dropped its log from index 2 on", () => scene.Say(role: RaftRole.Leader, truncateFrom: 2));
     }
 
-    // Goal: a leader must not change the configuration before it has committed an entry of its own term (§4.1 as amended).
+    // A leader must not change the configuration before it has committed an entry of its own term (§4.1 as amended).
     [Fact]
     public void A_change_before_the_first_commit_of_the_term_is_detected()
     {
@@ -193,7 +190,7 @@ public sealed class RefinementTests
         other.Say(append: [change]);
     }
 
-    // Goal: a follower may commit up to the leader's commit index, but not beyond the entries that it has from this
+    // A follower may commit up to the leader's commit index, but not beyond the entries that it has from this
     // leader (figure 3.1).
     [Theory]
     [InlineData(3, 3, 5)]
@@ -205,7 +202,6 @@ public sealed class RefinementTests
         scene.Objects($"may do so only up to {allowed}", () => scene.Say(commit: commit));
     }
 
-    // Goal: a heartbeat must not commit entries that the follower has not acknowledged to this leader.
     [Fact]
     public void A_follower_that_commits_unmatched_entries_on_a_heartbeat_is_detected()
     {
@@ -215,7 +211,7 @@ public sealed class RefinementTests
         scene.Objects("treats index 3 of term 2 as committed", () => scene.Say(commit: 3));
     }
 
-    // Goal: a leader may only commit through an entry of its own term (§3.6.2).
+    // A leader may only commit through an entry of its own term (§3.6.2).
     [Fact]
     public void A_leader_that_commits_by_an_older_entry_is_detected()
     {
@@ -223,7 +219,7 @@ public sealed class RefinementTests
         scene.Objects("treats index 2 of term 3 as committed", () => scene.Say(commit: 2));
     }
 
-    // Goal: a snapshot may replace a log only if a leader has sent it (§5.2).
+    // A snapshot may replace a log only if a leader has sent it (§5.2).
     [Fact]
     public void A_snapshot_that_no_leader_offered_is_detected()
     {
@@ -234,7 +230,7 @@ public sealed class RefinementTests
             truncateFrom: 2, append: log, commit: 3, snapshot: new(new LogIndex(3), new Term(3))));
     }
 
-    // Goal: a server must restart with a term that it can have had, and must not change its vote (§3.4).
+    // A server must restart with a term that it can have had, and must not change its vote (§3.4).
     [Fact]
     public void A_server_that_restarts_with_different_state_is_detected()
     {
@@ -247,7 +243,7 @@ public sealed class RefinementTests
         scene.Objects("starts in term 6", () => scene.Say(term: 6));
     }
 
-    // Goal: no false alarm if a server handles a message that arrived during its start in the same step in which it has
+    // No false alarm if a server handles a message that arrived during its start in the same step in which it has
     // started (seed 30002355).
     [Fact]
     public void Messages_that_arrive_during_startup_are_accepted()
@@ -261,7 +257,7 @@ public sealed class RefinementTests
         scene.Hear(RaftMessageKind.Heartbeat, 3);
     }
 
-    // Goal: no false alarm if a server acknowledges entries in the step in which it starts, and crashes again. The leader knows
+    // No false alarm if a server acknowledges entries in the step in which it starts, and crashes again. The leader knows
     // the acknowledgement, so its heartbeats commit them.
     [Fact]
     public void Acknowledgements_during_startup_are_remembered()
@@ -276,7 +272,7 @@ public sealed class RefinementTests
         scene.Say(commit: 2, leader: "id1");
     }
 
-    // Goal: no false alarm if one leader has sent and committed entries, and in the same step the next leader removes
+    // No false alarm if one leader has sent and committed entries, and in the same step the next leader removes
     // the end of them. The rest still counts as committed, but nothing beyond it (seed 40006028).
     [Theory]
     [InlineData(2, false)]
@@ -298,7 +294,7 @@ public sealed class RefinementTests
         }
     }
 
-    // Goal: no false alarm if the next leader removes everything that the first one sent, including the entry before
+    // No false alarm if the next leader removes everything that the first one sent, including the entry before
     // it. The commit index of the first leader still counts for the rest, but not for entries of the later leader (seed
     // 80039156).
     [Theory]
@@ -321,7 +317,7 @@ public sealed class RefinementTests
         }
     }
 
-    // Goal: no false alarm if more messages arrive at once than the checker can remember, because one of them may have
+    // No false alarm if more messages arrive at once than the checker can remember, because one of them may have
     // confirmed that the logs match (seed 50008208).
     [Fact]
     public void A_message_that_the_model_dropped_may_have_advanced_the_match_index()
@@ -340,8 +336,6 @@ public sealed class RefinementTests
         scene.Hear(RaftMessageKind.Heartbeat, 3);
     }
 
-    // Goal: no false alarm for a valid life: the server follows a leader, diverges, is truncated, installs a snapshot,
-    // restarts, is called to campaign, and leads.
     [Fact]
     public void A_correct_history_passes()
     {

@@ -3,8 +3,8 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests that only users read texts, while checkers and campaign states depend on codes.</summary>
 public sealed class RewordingTests
 {
-    // Goal: if every event and error has a different text, a run still reaches the same states and the same verdict.
     [Fact]
+    [Extended]
     public void Rewording_every_message_changes_no_result()
     {
         // These states are derived only from events and errors.

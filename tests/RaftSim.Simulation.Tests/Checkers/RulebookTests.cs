@@ -9,7 +9,7 @@ public sealed class RulebookTests
 {
     private static readonly AutopilotConfig _custom = new() { EnableCustomUpgrades = true };
 
-    // Goal: versions have the order of semver.org, including its own example. Invalid versions and missing numbers
+    // Versions have the order of semver.org, including its own example. Invalid versions and missing numbers
     // follow this project's rules.
     [Fact]
     public void Versions_have_their_published_order()
@@ -27,8 +27,6 @@ public sealed class RulebookTests
         Assert.Equal(0, Rulebook.CompareVersions("v1.7+ent", "1.7.0"));
     }
 
-    // Goal: with custom upgrades enabled, the version tag counts if it has one to three numbers. Otherwise the build
-    // version counts.
     [Theory]
     [InlineData("1.2.3", "1.2.3")]
     [InlineData("7", "7")]
@@ -42,7 +40,6 @@ public sealed class RulebookTests
         Assert.Equal("0.1.0", Rulebook.VersionOf("0.1.0", tags, new AutopilotConfig()));
     }
 
-    // Goal: a majority is more than half of the voters. Other servers in the configuration do not count.
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 2)]

@@ -32,7 +32,7 @@ public sealed class SaveCheckerTests
         _first = _world.Ask<SavedPartReply>(_leader, new SaveSnapshotRequest(Stale: true));
     }
 
-    // Goal: the second part is from the state of the first one, although a command came between them. Any other is detected.
+    // The second part is from the state of the first one, although a command came between them. Any other is detected.
     [Fact]
     public void Parts_of_different_states_are_detected()
     {
@@ -49,7 +49,6 @@ public sealed class SaveCheckerTests
         Assert.EndsWith("another state of the state machine", violation.Message, StringComparison.Ordinal);
     }
 
-    // Goal: an old state, a state that ends early, a part out of turn and a repeated part that differs are detected.
     [Fact]
     public void Wrong_parts_are_detected()
     {
@@ -60,7 +59,7 @@ public sealed class SaveCheckerTests
         Caught(_saves, () => Answer(new(Stale: false), _first with { Save = Forged + 2 }));
     }
 
-    // Goal: a copy may be gone after a pause of 30 s, or after four newer ones. Before that, its loss is detected.
+    // A copy may be gone after a pause of 30 s, or after four newer ones. Before that, its loss is detected.
     [Theory]
     [InlineData(20, 0, 11, 0)]
     [InlineData(0, 3, 0, 1)]
@@ -81,7 +80,6 @@ public sealed class SaveCheckerTests
         }
     }
 
-    // Goal: a step that is in the log must not be reported as refused, and one that is not there must not be reported as done.
     [Fact]
     public void A_false_answer_to_a_step_is_detected()
     {
@@ -95,7 +93,6 @@ public sealed class SaveCheckerTests
         Caught(_restores, () => _restores.Replied(new(_leader, commit, new CommandReply(verified, default))));
     }
 
-    // Goal: a leader must not refuse to commit a restore that it has verified.
     [Fact]
     public void A_commit_that_is_refused_without_a_reason_is_detected()
     {
@@ -110,7 +107,7 @@ public sealed class SaveCheckerTests
         Assert.Equal("restore-answers", failure.Result?.Violation?.Checker);
     }
 
-    // Goal: a part that is written after the check was never verified. Its commit would stop every server, so it is refused.
+    // A part that is written after the check was never verified. Its commit would stop every server, so it is refused.
     [Fact]
     public void A_state_that_has_grown_since_its_check_is_not_committed()
     {
@@ -125,7 +122,7 @@ public sealed class SaveCheckerTests
         _world.AwaitTally(2);
     }
 
-    // Goal: a server that has applied the end of a restore must not keep it, because it would never take a snapshot again.
+    // A server that has applied the end of a restore must not keep it, because it would never take a snapshot again.
     [Fact]
     public void A_restore_that_is_kept_after_its_end_is_detected()
     {

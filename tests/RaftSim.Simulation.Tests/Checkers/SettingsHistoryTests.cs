@@ -21,7 +21,6 @@ public sealed class SettingsHistoryTests
         Commit(new InitializeAutopilotCommand(Config(0)) { Id = default, Time = default });
     }
 
-    // Goal: if two writers use the same check-and-set index, only one succeeds, and both get the correct reply.
     [Fact]
     public void A_second_success_from_one_index_is_detected()
     {
@@ -36,7 +35,6 @@ public sealed class SettingsHistoryTests
         Caught(() => Answer(third, new SetAutopilotConfigReply(true)));
     }
 
-    // Goal: a write that is reported as done or as failed before it is in the log is detected.
     [Fact]
     public void An_answer_without_a_write_is_detected()
     {
@@ -44,7 +42,6 @@ public sealed class SettingsHistoryTests
         Caught(() => Answer(Set(1, cas: 7), new SetAutopilotConfigReply(false)));
     }
 
-    // Goal: equal writes are distinguished by the time of their requests. A later request must have a later index.
     [Fact]
     public void A_later_write_is_not_mistaken_for_an_earlier_one()
     {
@@ -55,7 +52,6 @@ public sealed class SettingsHistoryTests
         Caught(() => Answer(Set(1), new SetAutopilotConfigReply(true)));
     }
 
-    // Goal: a refused write in the log is detected, and so is a write that was never requested.
     [Fact]
     public void A_refused_write_in_the_log_is_detected()
     {
@@ -65,7 +61,6 @@ public sealed class SettingsHistoryTests
         Caught(() => Commit(new SetAutopilotConfigRequest(Config(2), null)));
     }
 
-    // Goal: a read must show the settings that were written at its index, and none that an already shown change has replaced.
     [Fact]
     public void A_read_of_old_settings_is_detected()
     {
@@ -82,7 +77,6 @@ public sealed class SettingsHistoryTests
         Caught(() => Answer(Get(), new ErrorReply(ServerErrorKind.NotFound, "not initialized")));
     }
 
-    // Goal: a read must show a Raft configuration that was in a log, and none that an already shown change has replaced.
     [Fact]
     public void A_read_of_an_old_configuration_is_detected()
     {

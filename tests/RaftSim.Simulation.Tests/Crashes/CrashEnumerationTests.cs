@@ -13,10 +13,9 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
 
     public static TheoryData<string> Names => [.. All.Select(scenario => scenario.Name)];
 
-    // Goal: a server may crash at any operation of its disk, and the disk may lose any data that it is allowed to lose.
-    // Nothing that was acknowledged is lost, no promise is broken, and the cluster recovers.
     [Theory]
     [MemberData(nameof(Names))]
+    [Extended]
     public void A_server_may_crash_at_any_operation_of_its_disk(string name)
     {
         CrashEnumeration enumeration = All.Single(scenario => scenario.Name == name).Enumerate();
@@ -28,7 +27,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
         Assert.True(failure is null, $"{name}: {failure}");
     }
 
-    // Goal: an enumeration can find a failure. If syncs lie, it reaches a point at which acknowledged data is lost, and
+    // An enumeration can find a failure. If syncs lie, it reaches a point at which acknowledged data is lost, and
     // reports the broken promise and the point. That point alone fails in the same way, and without the lies it passes.
     [Fact]
     public void Lying_syncs_are_found_and_the_crash_point_is_reported()
@@ -49,7 +48,6 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
         Assert.Null(scenario.Enumerate().Run(failure.Point));
     }
 
-    // Goal: an exception from the script counts as a failure of its crash point, like a broken promise.
     [Fact]
     public void An_exception_in_the_script_fails_its_crash_point()
     {
@@ -68,7 +66,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
         static bool HasRestarted(SimWorld world) => world.Faults[FaultKind.CrashAtIo] > 0;
     }
 
-    // Goal: a crash point that is never reached is reported, and so is one that is already over, because neither tests anything.
+    // A crash point that is never reached is reported, and so is one that is already over, because neither tests anything.
     [Fact]
     public void A_point_that_is_never_reached_is_a_failure()
     {

@@ -19,7 +19,7 @@ public sealed class AddedMachineTests
 
     private static readonly ProposeRequest _add = new(new byte[1]);
 
-    // Goal: under all faults, with commands through old and new servers, replicas never differ and none is reported.
+    // Under all faults, with commands through old and new servers, replicas never differ and none is reported.
     [Fact]
     public void The_upgrade_survives_all_faults()
     {
@@ -40,7 +40,7 @@ public sealed class AddedMachineTests
         Assert.Contains(replies, reply => reply is CommandReply { Result.IsEmpty: false });
     }
 
-    // Goal: whichever server leads, a command is refused with the names of the state machine and the old server, and a query
+    // Whichever server leads, a command is refused with the names of the state machine and the old server, and a query
     // sees the first state. That state wants to be woken, which must wait, too.
     [Theory]
     [InlineData(0)]
@@ -63,8 +63,6 @@ public sealed class AddedMachineTests
         Assert.Equal(Added.First + 1, Read(world, 0));
     }
 
-    // Goal: an empty server gets its snapshot from a leader of the other kind. Commands that the old one has accepted change no
-    // state, and are reported.
     [Theory]
     [InlineData(0, 2)]
     [InlineData(2, 0)]
@@ -88,7 +86,6 @@ public sealed class AddedMachineTests
         Assert.Contains("the log has commands that are not for Added", trace.ToString(), StringComparison.Ordinal);
     }
 
-    // Goal: an archive from before the first command is one without a state machine, and brings back the first state.
     [Fact]
     public void An_archive_without_a_state_machine_restores_the_first_state()
     {
@@ -112,7 +109,6 @@ public sealed class AddedMachineTests
         }
     }
 
-    // Goal: a server can go back before the first command, and stops afterwards.
     [Fact]
     public void A_server_can_go_back_until_the_first_command()
     {
@@ -128,7 +124,7 @@ public sealed class AddedMachineTests
         Assert.False(world.IsUp(2));
     }
 
-    // Goal: a state machine without a version is refused by its cause.
+    // A state machine without a version is refused by its cause.
     [Fact]
     public void It_needs_a_version() => Assert.StartsWith(
         "Added has IsAddedLater, so it must have a CodeVersion of at least 1",

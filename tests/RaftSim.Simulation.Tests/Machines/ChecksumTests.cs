@@ -11,8 +11,6 @@ public sealed class ChecksumTests
 {
     private static readonly Duration _minute = Duration.Seconds(60);
 
-    // Goal: the leader and a follower are named within a minute, by answers or by the state, in a busy or an idle cluster. The
-    // server stays a voter but not the leader, and the comparison writes no entry.
     [Theory]
     [InlineData(true, true, true)]
     [InlineData(true, false, false)]
@@ -38,7 +36,7 @@ public sealed class ChecksumTests
         Assert.Equal((false, 0, 3), (State(world).Healthy, State(world).FailureTolerance, State(world).Voters.Count));
     }
 
-    // Goal: an old version that ignores a command is named. Its snapshots keep the finding through an upgrade, and a new data
+    // An old version that ignores a command is named. Its snapshots keep the finding through an upgrade, and a new data
     // folder ends it.
     [Fact]
     public void An_ignored_command_is_reported_until_the_state_is_replaced()
@@ -74,7 +72,6 @@ public sealed class ChecksumTests
         Assert.Equal((true, 3), (State(world).Healthy, State(world).Voters.Count));
     }
 
-    // Goal: a leader that differs and has no successor gives an operator no copy of its state.
     [Fact]
     public void A_leader_that_differs_keeps_its_state_to_itself()
     {
@@ -90,7 +87,6 @@ public sealed class ChecksumTests
         Assert.EndsWith("differs from that of the majority", refusal.Text, StringComparison.Ordinal);
     }
 
-    // Goal: a follower gets its snapshot from the next leader, and not from one that differs.
     [Fact]
     public void A_leader_that_differs_sends_no_snapshot()
     {
@@ -112,7 +108,7 @@ public sealed class ChecksumTests
         world.Await(() => world.Status(behind).Applied == world.Committed, "a snapshot from the next leader");
     }
 
-    // Goal: without a majority for any state, all servers are reported, none loses its vote, and writes continue.
+    // Without a majority for any state, all servers are reported, none loses its vote, and writes continue.
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
@@ -130,7 +126,6 @@ public sealed class ChecksumTests
         Assert.All(State(world).Servers, server => Assert.True(server.Stats.Divergence.IsTie && server.HasVotingRights));
     }
 
-    // Goal: while the third server is down, neither of two that differ is blamed. When it is back, it decides.
     [Fact]
     public void An_absent_server_gets_no_other_blamed()
     {
@@ -150,7 +145,6 @@ public sealed class ChecksumTests
         Assert.True(world.RunUntil(() => Reported(world) is [1], _minute));
     }
 
-    // Goal: under all faults, a planted difference is reported for as long as it exists, and no server that is right ever is.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -170,7 +164,7 @@ public sealed class ChecksumTests
         Assert.NotEqual(0, found);
     }
 
-    // Goal: the checker finds a difference that is not reported. Here it shows in no answer, because no command follows.
+    // The checker finds a difference that is not reported. Here it shows in no answer, because no command follows.
     [Fact]
     public void A_missing_report_is_found()
     {
@@ -180,7 +174,6 @@ public sealed class ChecksumTests
         Assert.Equal("checksums", world.Result.Violation?.Checker);
     }
 
-    // Goal: a difference that the world has not planted fails the run, when it is reported or at the end.
     [Theory]
     [InlineData(true, "server 1 is reported")]
     [InlineData(false, "servers 0 and 1 have different checksums")]

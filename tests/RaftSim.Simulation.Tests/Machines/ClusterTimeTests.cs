@@ -10,7 +10,6 @@ public sealed class ClusterTimeTests
     private static readonly Workload _alarms =
         Workload.Of(random => AlarmMachine.Set(1 + (long)random.Below(3_000)), _ => [1]) with { Gap = Duration.Seconds(1) };
 
-    // Goal: under all faults, including jumps of clocks and restores, replicas ring alike and no alarm is left at the end.
     [Fact]
     public void Alarms_ring_alike_under_all_faults()
     {
@@ -25,7 +24,6 @@ public sealed class ClusterTimeTests
         Assert.True(rings > 0);
     }
 
-    // Goal: an alarm rings without a caller and never early, although its leader is lost and every server restarts.
     [Theory]
     [InlineData(false, 23)]
     [InlineData(true, 32)]
@@ -52,7 +50,6 @@ public sealed class ClusterTimeTests
         Assert.Equal(last, world.Committed);
     }
 
-    // Goal: a leader that has led for a while writes the time every 5 s and when an alarm is due, and no more often.
     [Fact]
     public void An_old_leader_seldom_writes_the_time()
     {
@@ -66,7 +63,6 @@ public sealed class ClusterTimeTests
         Assert.Equal(set + 4, world.Committed);
     }
 
-    // Goal: time passes although leadership moves again and again, however short the terms are.
     [Theory]
     [InlineData(4_000)]
     [InlineData(400)]
@@ -85,7 +81,6 @@ public sealed class ClusterTimeTests
         Assert.Equal(3, rings.Count);
     }
 
-    // Goal: a state machine that waits from its first moment is woken, although no command ever comes.
     [Fact]
     public void The_empty_state_is_woken()
     {
@@ -95,14 +90,13 @@ public sealed class ClusterTimeTests
         Assert.InRange(Assert.Single(rings.Distinct()).Time, 7 * TimeSpan.TicksPerSecond, 8 * TimeSpan.TicksPerSecond);
     }
 
-    // Goal: a state machine that stays due fails the run.
+    // A state machine that stays due fails the run.
     [Fact]
     public void A_wake_that_changes_nothing_is_found() => Assert.Equal(
         "wakes",
         new SimWorld(1, 3, new() { StateMachine = () => new Sleeper(), Workload = _alarms })
             .Run(Duration.Seconds(5)).Violation?.Checker);
 
-    // Goal: the checker finds a time that goes back, runs too fast or differs between servers, and indexes that start again.
     [Theory]
     [InlineData(3, 9, 0, "the time has gone back")]
     [InlineData(3, 12, 0, "more time has passed")]

@@ -12,7 +12,6 @@ public sealed class FatalCommandTests
     private static readonly byte[] _fatal = [0];
     private static readonly Duration _patience = Duration.Seconds(30);
 
-    // Goal: under all faults, following the errors makes the cluster serve again, with the same state on all servers.
     [Fact]
     public void Fatal_commands_are_skipped_under_all_faults()
     {
@@ -32,7 +31,6 @@ public sealed class FatalCommandTests
         Assert.True(hasSkipped);
     }
 
-    // Goal: a command that the others have applied is not skipped for the one server that failed at it.
     [Fact]
     public void A_failure_of_one_server_skips_nothing()
     {
@@ -44,7 +42,6 @@ public sealed class FatalCommandTests
         Assert.Matches(@"s\d cannot skip the command at index \d+, because s\d has applied it", world.Result.ToString());
     }
 
-    // Goal: nothing is skipped or applied while a member lacks the setting.
     [Fact]
     public void The_skip_waits_for_every_member()
     {
@@ -62,7 +59,6 @@ public sealed class FatalCommandTests
         Assert.Equal([5], Assert.IsType<CommandReply>(next.Reply).Result.ToArray());
     }
 
-    // Goal: the skip gets into the log even if the commands behind the fatal one have filled it.
     [Fact]
     public void A_full_log_does_not_prevent_the_skip()
     {
@@ -80,7 +76,6 @@ public sealed class FatalCommandTests
         Assert.IsType<CommandReply>(next.Reply);
     }
 
-    // Goal: once agreed, a skip holds without the setting, for a build that accepts the command, and for an empty server.
     [Fact]
     public void A_skip_outlasts_the_setting()
     {
@@ -105,7 +100,6 @@ public sealed class FatalCommandTests
         Assert.Equal([5], Assert.IsType<CommandReply>(next.Reply).Result.ToArray());
     }
 
-    // Goal: the checker finds a command that only some servers skip.
     [Fact]
     public void A_skip_on_some_servers_is_found()
     {

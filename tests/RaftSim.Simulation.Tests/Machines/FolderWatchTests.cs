@@ -9,7 +9,7 @@ public sealed class FolderWatchTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    // Goal: a crash leaves every state that the order of the changes determines, and none that the code did not go through.
+    // A crash leaves every state that the order of the changes determines, and none that the code did not go through.
     // The folder begins with a=1 and b=1. A step writes (=), appends (+), renames (>) or deletes (-).
     [TheoryOn(Systems.Linux)]
     [InlineData("a=2 b=2", "a=2 b=1 | a=2 b=2")]
@@ -20,11 +20,11 @@ public sealed class FolderWatchTests : IDisposable
     public void A_crash_leaves_only_states_that_the_folder_has_had(string steps, string states) =>
         Assert.Equal(states, StatesLeftBy(steps));
 
-    // Goal: the order is known on every system if only one file changes.
+    // The order is known on every system if only one file changes.
     [Fact]
     public void A_crash_leaves_any_part_of_an_append() => Assert.Equal("a=1 b=1 | a=12 b=1 | a=123 b=1", StatesLeftBy("a+23"));
 
-    // Goal: a change that the watch has not seen, as through a mapped file, rules out every state in between.
+    // A change that the watch has not seen, as through a mapped file, rules out every state in between.
     [Fact]
     public void A_change_of_unknown_order_leaves_only_the_last_state()
     {

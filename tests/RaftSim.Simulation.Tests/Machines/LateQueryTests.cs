@@ -8,7 +8,6 @@ public sealed class LateQueryTests
 {
     private static readonly Workload _counting = Workload.Of(random => BitConverter.GetBytes(random.NextUInt64()), _ => [1]);
 
-    // Goal: under all faults, queries overlap commands, and all checkers accept their answers.
     [Fact]
     public void Queries_overlap_commands_and_stay_linearizable()
     {
@@ -26,7 +25,6 @@ public sealed class LateQueryTests
         Assert.True(overlaps > 0);
     }
 
-    // Goal: a query that reads the live state, and not the one in which it began, fails the run.
     [Fact]
     public void A_query_that_sees_later_commands_is_found()
     {

@@ -10,7 +10,6 @@ public sealed class LeaderJobTests
 {
     private static readonly Duration _soon = Duration.Seconds(10);
 
-    // Goal: under all faults, jobs run and the checker finds nothing.
     [Fact]
     public void Jobs_keep_their_promises_under_all_faults()
     {
@@ -23,7 +22,6 @@ public sealed class LeaderJobTests
         }
     }
 
-    // Goal: the job of a leader that is cut off ends before another server can be elected, even if reads use a lease.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -35,7 +33,7 @@ public sealed class LeaderJobTests
         Assert.True(NextNumber(world, other => other != leader) > number);
     }
 
-    // Goal: a pause that is too short for an election still ends the job, and the next run in that term has a new number.
+    // A pause that is too short for an election still ends the job, and the next run in that term has a new number.
     [Fact]
     public void A_doubt_ends_the_run_but_not_the_term()
     {
@@ -47,7 +45,6 @@ public sealed class LeaderJobTests
         Assert.Equal(term, world.Status(leader).Term);
     }
 
-    // Goal: the loss of a minority does not disturb the job.
     [Fact]
     public void A_job_outlasts_a_follower()
     {
@@ -56,7 +53,7 @@ public sealed class LeaderJobTests
         Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) != number, Duration.Seconds(5)));
     }
 
-    // Goal: the command of a paused job is applied after those of its successor, so a state machine has to check the number.
+    // The command of a paused job is applied after those of its successor, so a state machine has to check the number.
     [Fact]
     public void A_paused_job_acts_after_its_successor()
     {
@@ -70,7 +67,7 @@ public sealed class LeaderJobTests
         Assert.Contains(number, applied.SkipWhile(one => one != next));
     }
 
-    // Goal: a run fails if no job starts after the faults, here because a state machine never catches up.
+    // A run fails if no job starts after the faults, here because a state machine never catches up.
     [Fact]
     public void A_job_that_never_starts_is_found()
     {
@@ -80,7 +77,6 @@ public sealed class LeaderJobTests
         Assert.Contains("no leader runs its job", failure.Message, StringComparison.Ordinal);
     }
 
-    // Goal: the checker finds each broken promise.
     [Theory]
     [InlineData("follows", "does not lead")]
     [InlineData("transfers", "hands over")]

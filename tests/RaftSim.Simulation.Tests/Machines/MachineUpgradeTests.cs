@@ -14,7 +14,6 @@ public sealed class MachineUpgradeTests
         EncodesMessages = true,
     };
 
-    // Goal: under all faults the new command is first refused and later applied, and replicas never differ.
     [Fact]
     public void An_upgrade_survives_all_faults()
     {
@@ -30,7 +29,6 @@ public sealed class MachineUpgradeTests
         Assert.Contains(requests, request => request.Reply is CommandReply);
     }
 
-    // Goal: a new command that requires no version is found, whether the old version refuses it or ignores it.
     [Theory]
     [InlineData(true, "known-commands")]
     [InlineData(false, "same-answers")]
@@ -41,7 +39,7 @@ public sealed class MachineUpgradeTests
             .Select(world => world.Run(Duration.Seconds(20)).Violation?.Checker)
             .FirstOrDefault(found => found is not null));
 
-    // Goal: the checker finds a member that a new version has left behind. Here it announces a version that it does not have.
+    // The checker finds a member that a new version has left behind. Here it announces a version that it does not have.
     [Fact]
     public void A_version_that_is_used_too_early_is_found()
     {
@@ -53,8 +51,6 @@ public sealed class MachineUpgradeTests
         Assert.Equal("known-commands", world.Result.Violation?.Checker);
     }
 
-    // Goal: a command is refused through every new server, with the name of the old one, until that is upgraded. This holds even
-    // if the old one leads, and does not know what the command requires.
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
@@ -83,7 +79,7 @@ public sealed class MachineUpgradeTests
         Assert.IsType<CommandReply>(Ask(world, 2, twice with { Session = new(session, 1, 1) }));
     }
 
-    // Goal: a server that has just started passes no new command to a leader whose release it does not know yet. An older
+    // A server that has just started passes no new command to a leader whose release it does not know yet. An older
     // release would overlook the required version.
     [Fact]
     public void A_new_command_waits_for_the_release_of_the_leader()
@@ -104,8 +100,6 @@ public sealed class MachineUpgradeTests
         Assert.IsType<CommandReply>(twice.Reply);
     }
 
-    // Goal: a downgraded server stops, whether it meets the version in its log or in its snapshot. The others go on with the new
-    // command, and the server returns when it is upgraded again.
     [Theory]
     [InlineData(0)]
     [InlineData(40)]
@@ -133,7 +127,6 @@ public sealed class MachineUpgradeTests
         Assert.Equal(applied.Result.ToArray(), seen.Result.ToArray());
     }
 
-    // Goal: an old server with an empty disk is not admitted until it is upgraded.
     [Fact]
     public void An_old_server_is_not_admitted()
     {

@@ -9,7 +9,6 @@ public sealed class MalformedCommandTests
     private static readonly Workload _halfMalformed =
         Workload.Of(random => [(byte)random.Below(2)]) with { SessionsPerMille = 400 };
 
-    // Goal: under all faults, plain commands and those of sessions are refused with the reason, and none reaches a server.
     [Fact]
     public void Malformed_commands_are_refused_under_all_faults()
     {
@@ -27,7 +26,7 @@ public sealed class MalformedCommandTests
         Assert.Contains(refused, request => request.Request is ProposeRequest { Session: not null });
     }
 
-    // Goal: a follower does not pass a malformed command on to a leader that checks nothing, such as one of an older release.
+    // A follower does not pass a malformed command on to a leader that checks nothing, such as one of an older release.
     [Fact]
     public void A_follower_refuses_what_its_leader_would_accept()
     {
@@ -47,7 +46,6 @@ public sealed class MalformedCommandTests
         }
     }
 
-    // Goal: whichever method of the state machine throws, the caller gets one line of bounded length, with whole characters.
     [Theory]
     [InlineData("")]
     [InlineData("x")]
@@ -67,7 +65,6 @@ public sealed class MalformedCommandTests
             "^[ -~]*a b c d x?(😀){200,275}…(😀){200,275}x? end$", Assert.IsType<ErrorReply>(request.Reply).Text));
     }
 
-    // Goal: the checker finds a malformed command in the log.
     [Fact]
     public void A_malformed_command_in_the_log_is_found()
     {
@@ -80,14 +77,13 @@ public sealed class MalformedCommandTests
         Assert.Equal("known-commands", world.Result.Violation?.Checker);
     }
 
-    // Goal: a workload without any well-formed command fails with the reason.
     [Fact]
     public void A_workload_of_only_malformed_commands_is_reported() => Assert.Equal(
         "workload",
         new SimWorld(1, 3, new() { StateMachine = () => new Divider(() => true), Workload = Workload.Of(_ => [0]) })
             .Run(Duration.Seconds(1)).Violation?.Checker);
 
-    // Goal: the truncated archive of an empty state is refused in the simulator, as it is on a real server.
+    // The truncated archive of an empty state is refused in the simulator, as it is on a real server.
     [Fact]
     public void An_archive_that_ends_within_its_sessions_is_refused()
     {

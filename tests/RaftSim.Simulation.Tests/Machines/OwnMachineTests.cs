@@ -11,7 +11,7 @@ public sealed class OwnMachineTests
         random => Encoding.UTF8.GetBytes($"set k{random.Below(10)} {random.Below(1_000)}"),
         random => Encoding.UTF8.GetBytes($"k{random.Below(10)}"));
 
-    // Goal: a mistake in the state machine is found even in a calm world, where no server restarts, and the message
+    // A mistake in the state machine is found even in a calm world, where no server restarts, and the message
     // names its cause.
     [Theory]
     [InlineData(Mistake.SnapshotLacksKey, "same-answers", "answers the query \"k7\" with \"\"")]
@@ -30,7 +30,6 @@ public sealed class OwnMachineTests
         Assert.Null(WorldOf(Mistake.None).Run(Span).Violation);
     }
 
-    // Goal: if a server loses a key through a snapshot, the run detects this before its end and names the snapshot.
     [Fact]
     public void A_server_that_lost_a_key_is_seen_when_it_is_asked()
     {
@@ -52,7 +51,6 @@ public sealed class OwnMachineTests
         });
     }
 
-    // Goal: a command that breaks a rule of workloads is reported with that rule and the seed.
     [Theory]
     [InlineData("throws", "the workload failed to create a command: System.DivideByZeroException")]
     [InlineData("null", "the workload created a null command")]
@@ -73,7 +71,6 @@ public sealed class OwnMachineTests
         Assert.Contains($"workload: {words}", failure.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a counter survives all faults, too, although its commands are all the same and it has no queries.
     [Fact]
     public void Commands_may_be_the_same_and_queries_may_be_missing()
     {
@@ -88,7 +85,7 @@ public sealed class OwnMachineTests
         }
     }
 
-    // Goal: even without queries, a lost state is detected from the answers to later commands.
+    // Even without queries, a lost state is detected from the answers to later commands.
     [Fact]
     public void A_counter_that_a_snapshot_sets_back_is_found()
     {
@@ -102,7 +99,7 @@ public sealed class OwnMachineTests
         Assert.Contains("answers the command \"up\" with \"1\"", violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: the seed decides every property of a workload that the test does not set. The replay command does not name
+    // The seed decides every property of a workload that the test does not set. The replay command does not name
     // a command line, which would repeat a different run.
     [Fact]
     public void A_swarm_draws_what_the_workload_leaves_open()
@@ -119,7 +116,6 @@ public sealed class OwnMachineTests
         Assert.Equal($"the same program again, with SimWorld.Swarm({seed}, ...)", own.ReplayCommand);
     }
 
-    // Goal: a failure with custom commands is shrunk with the same options. This one needs no faults at all.
     [Fact]
     public void A_failure_is_shrunk_with_the_same_options()
     {

@@ -12,7 +12,6 @@ public sealed class ServiceCheckTests
     private const TallyFeatures Everything = TallyFeatures.Events | TallyFeatures.Wakes | TallyFeatures.Checksum
         | TallyFeatures.Validation | TallyFeatures.SlowQueries | TallyFeatures.FatalCommand;
 
-    // Goal: every service and every check occurs among the first seeds.
     [Fact]
     public void Default_worlds_use_every_service()
     {
@@ -26,7 +25,6 @@ public sealed class ServiceCheckTests
             4, worlds.SelectMany(static world => world.Checkers.All.OfType<ServiceCheck>()).DistinctBy(one => one.Name).Count());
     }
 
-    // Goal: the world of a user's state machine gets no job, no fatal command and no check.
     [Fact]
     public void An_own_state_machine_is_left_alone() => Assert.All(Enumerable.Range(1, 30), static seed =>
     {
@@ -35,7 +33,6 @@ public sealed class ServiceCheckTests
         Assert.Empty(world.Checkers.All.OfType<ServiceCheck>());
     });
 
-    // Goal: each check passes where its service works, and fails where nothing comes of it.
     [Theory]
     [InlineData("wakes")]
     [InlineData("watches")]
@@ -54,7 +51,7 @@ public sealed class ServiceCheckTests
         Assert.Equal(name, broken.Result.Violation?.Checker);
     }
 
-    // Goal: a server that has become a follower may apply a command after it has passed on the reply.
+    // A server that has become a follower may apply a command after it has passed on the reply.
     [Fact]
     public void A_flood_allows_for_a_new_leader()
     {
@@ -66,7 +63,6 @@ public sealed class ServiceCheckTests
         Assert.Equal((true, follower), (check.HasJudged, world.Leader));
     }
 
-    // Goal: a server that is stopped after the faults stays down, even if a fault had planned its restart.
     [Fact]
     public void No_restart_is_left_over_from_the_faults()
     {
@@ -78,7 +74,7 @@ public sealed class ServiceCheckTests
         Assert.DoesNotContain(servers, world.IsUp);
     }
 
-    // Goal: a state machine notices a wake before its alarm, and a command that comes in place of the wake.
+    // A state machine notices a wake before its alarm, and a command that comes in place of the wake.
     [Fact]
     public void A_wake_at_a_wrong_time_is_found()
     {

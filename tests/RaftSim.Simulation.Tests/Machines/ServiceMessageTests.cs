@@ -9,7 +9,6 @@ public sealed class ServiceMessageTests
 {
     private static readonly Workload _jobs = Workload.Of(random => [(byte)random.Below(20)]);
 
-    // Goal: a difference after a restore is stated as it was seen, and its true cause is among the possible ones.
     [Theory]
     [InlineData(true, "Possible causes: the snapshot lacks a part of the state, such as a field")]
     [InlineData(false, "order of a Dictionary")]
@@ -21,13 +20,11 @@ public sealed class ServiceMessageTests
         Assert.DoesNotContain("Capture", message, StringComparison.Ordinal);
     }
 
-    // Goal: answers that differ between two versions name both.
     [Fact]
     public void A_difference_between_versions_names_them() => Assert.Contains(
         "One answer is from First with CodeVersion 0, and one from Second with CodeVersion 2. Possible causes: the versions",
         Assert.Throws<SimulationFailedException>(() => Upgrade(addsField: true).Run(seeds: 5)).Message, StringComparison.Ordinal);
 
-    // Goal: an invariant judges the version of its type, or both if they share it. The result prints as a summary.
     [Fact]
     public void Invariants_work_for_both_versions()
     {

@@ -23,7 +23,6 @@ public sealed class ServiceTestTests
         CountedFence,
     }
 
-    // Goal: a correct lock passes with all faults, and the campaign counts its worlds.
     [Fact]
     public void A_correct_lock_passes()
     {
@@ -31,7 +30,6 @@ public sealed class ServiceTestTests
         Assert.Equal((ulong)seeds, TestOf(Mistake.None).Run(seeds).Worlds);
     }
 
-    // Goal: mistakes that all replicas make alike are found and shrunk, and the message has the fault and the user's commands.
     [Theory]
     [InlineData(Mistake.WallClock, FaultKind.ClockJump, "lease-lasts", "has a wall clock that jumps")]
     [InlineData(Mistake.CountedFence, FaultKind.Restore, "fence-grows", "an operator restores an archive")]
@@ -48,7 +46,6 @@ public sealed class ServiceTestTests
         Assert.Matches("\ncommands:\n  \"take \\d\" -> \"\\d+\"", failure.Message);
     }
 
-    // Goal: an invariant sees the state right after the entry, and an exception in it fails the run under its name.
     [Theory]
     [InlineData(false, "it does not hold")]
     [InlineData(true, "a second grant")]
@@ -66,7 +63,6 @@ public sealed class ServiceTestTests
         Assert.Contains("faults: none", failure.Message, StringComparison.Ordinal);
     }
 
-    // Goal: each command has the time of its own request, although many have the same bytes.
     [Fact]
     public void Commands_have_the_real_times_of_their_requests()
     {
@@ -83,7 +79,7 @@ public sealed class ServiceTestTests
         }
     }
 
-    // Goal: an invariant that cannot fail, because its key skips every command, does not pass.
+    // An invariant that cannot fail, because its key skips every command, does not pass.
     [Fact]
     public void An_invariant_without_work_fails()
     {
@@ -94,7 +90,6 @@ public sealed class ServiceTestTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a failure that cannot be repeated is still reported, with its commands.
     [Fact]
     public void A_failure_that_does_not_return_is_reported()
     {
@@ -105,7 +100,6 @@ public sealed class ServiceTestTests
             Assert.Throws<SimulationFailedException>(() => test.Run()).Message);
     }
 
-    // Goal: a scenario with the seed and the length of a world repeats it, and its decisions show even long commands.
     [Fact]
     public void The_shrinker_repeats_a_world_and_shows_its_commands()
     {
@@ -120,7 +114,7 @@ public sealed class ServiceTestTests
 
         SimOptions Adjust(SimOptions options) => options with
         {
-            StateMachine = () => new Broken(),
+            StateMachine = FailingAtFourthCommand,
             Workload = Workload.Of(_ => Encoding.UTF8.GetBytes(command)) with { Gap = Duration.Milliseconds(300) },
         };
     }
@@ -171,10 +165,9 @@ public sealed class ServiceTestTests
         }
     }
 
-    private sealed class Broken : IStateMachine
+    private static StubStateMachine FailingAtFourthCommand()
     {
-        private int _count;
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Assert.InRange(++_count, 1, 3);
+        int count = 0;
+        return new() { OnApply = (_, _) => Assert.InRange(++count, 1, 3) };
     }
 }

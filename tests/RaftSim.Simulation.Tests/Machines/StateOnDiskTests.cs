@@ -12,7 +12,6 @@ public sealed class StateOnDiskTests
     private static readonly Workload _counts =
         Workload.Of(_ => "add"u8.ToArray(), _ => "count"u8.ToArray()) with { Gap = Duration.Milliseconds(200) };
 
-    // Goal: servers keep their promises under all faults, whether the state machine syncs at once or in the background.
     [Theory]
     [InlineData(0)]
     [InlineData(1_500)]
@@ -28,12 +27,11 @@ public sealed class StateOnDiskTests
         Assert.Contains(results, static result => result.Judged.GetValueOrDefault("state-on-disk"));
     }
 
-    // Goal: some worlds of a swarm have states on disk, and most do not.
     [Fact]
     public void A_share_of_the_swarm_has_states_on_disk() => Assert.InRange(
         Enumerable.Range(1, 40).Count(static seed => SimWorld.Swarm((ulong)seed).StateMachine(0) is IDiskStateMachine), 3, 15);
 
-    // Goal: a crash drops what was not persisted, even if Dispose would store it, and the restart applies only that again.
+    // A crash drops what was not persisted, even if Dispose would store it, and the restart applies only that again.
     [Fact]
     public void A_restart_applies_only_what_was_not_persisted()
     {
@@ -55,7 +53,7 @@ public sealed class StateOnDiskTests
         Assert.False(Directory.Exists(counter.Folder));
     }
 
-    // Goal: no crash leaves a state ahead of the server's own log, which is all that the tools for a stopped server can see.
+    // No crash leaves a state ahead of the server's own log, which is all that the tools for a stopped server can see.
     [Fact]
     public void A_state_waits_for_its_own_log()
     {
@@ -76,7 +74,7 @@ public sealed class StateOnDiskTests
         Assert.Equal((LogIndex.Zero, stored), (world.Status(follower).LogStart.Index, world.Status(follower).LastIndex));
     }
 
-    // Goal: release 0.2.0 could leave a state that is ahead of the log. A server starts from it, and keeps the log until a stub
+    // Release 0.2.0 could leave a state that is ahead of the log. A server starts from it, and keeps the log until a stub
     // replaces it. So the tools can read the folder even if a full disk delays the stub.
     [Fact]
     public void A_log_that_the_state_has_overtaken_waits_for_the_stub()
@@ -106,7 +104,7 @@ public sealed class StateOnDiskTests
         world.Await(() => world.Status(follower).DurableIndex >= world.Committed, "a new entry on the follower's disk");
     }
 
-    // Goal: no restore begins while a voter needs a snapshot, because it could get none until the restore has ended.
+    // No restore begins while a voter needs a snapshot, because it could get none until the restore has ended.
     [Fact]
     public void A_restore_waits_for_voters_that_need_a_snapshot()
     {
@@ -126,7 +124,6 @@ public sealed class StateOnDiskTests
         Assert.Contains($"s{world.Next(leader)} may need a snapshot", refusal.Text, StringComparison.Ordinal);
     }
 
-    // Goal: a correct store with real files passes under all faults, and leaves no folder behind.
     [Theory]
     [InlineData(Storing.OneFile)]
     [InlineData(Storing.BesideLockedFile)]
@@ -146,13 +143,12 @@ public sealed class StateOnDiskTests
         Assert.DoesNotContain(counters, static counter => Directory.Exists(counter.Folder));
     }
 
-    // Goal: each way of separating the state from its checkpoint is found.
     [Theory]
     [InlineData(Storing.AtEveryCommand, "must be stored in one transaction")]
     [InlineData(Storing.OneCallLate, "although its state was durable")]
     public void A_mistake_is_found(Storing storing, string explanation) => RequireFound(storing, explanation);
 
-    // Goal: a crash between the changes of two files is found where the system reports their order.
+    // A crash between the changes of two files is found where the system reports their order.
     [FactOn(Systems.Linux)]
     public void A_checkpoint_in_a_second_file_is_found() => RequireFound(Storing.TwoFiles, "must be stored in one transaction");
 
@@ -171,7 +167,6 @@ public sealed class StateOnDiskTests
         Assert.Contains(explanation, found!.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: the checker objects to a snapshot that no server has asked for, to a needless restore, and to lost sessions.
     [Fact]
     public void Needless_work_and_lost_sessions_are_violations()
     {
@@ -185,7 +180,6 @@ public sealed class StateOnDiskTests
         checker.Opened(0, new(9), new(Sessions: 2, default));
     }
 
-    // Goal: a cluster moves from a state in memory to one on disk, server by server and under all faults.
     [Fact]
     public void A_state_moves_from_memory_to_disk() => Assert.All(Enumerable.Range(1, Repeats.Of(2, 200)), static seed => SimWorld
         .Swarm((ulong)seed, static options => options with
@@ -195,7 +189,7 @@ public sealed class StateOnDiskTests
         })
         .Run(Duration.Seconds(30)).RequireSuccess());
 
-    // Goal: the other features of services keep their promises with a state on disk, under all faults. In seed 11, a
+    // The other features of services keep their promises with a state on disk, under all faults. In seed 11, a
     // follower needs a snapshot while the leader waits for a skip.
     [Theory]
     [InlineData("wakes and watches", 1)]

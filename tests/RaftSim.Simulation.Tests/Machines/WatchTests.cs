@@ -16,7 +16,6 @@ public sealed class WatchTests
         SessionsPerMille = 300,
     };
 
-    // Goal: under all faults, readers that move between servers get exactly the events, or learn that they have lost some.
     [Fact]
     public void Readers_follow_under_all_faults()
     {
@@ -33,7 +32,6 @@ public sealed class WatchTests
         Assert.Contains(replies, reply => reply.Batches.Count > 1);
     }
 
-    // Goal: callers on a follower wait until there is something for them, and at most for the time limit of a request.
     [Fact]
     public void Callers_wait_for_their_index()
     {
@@ -56,7 +54,6 @@ public sealed class WatchTests
         Assert.InRange(Assert.IsType<WatchReply>(far.Reply).Through.Value, index.Value, world.Committed.Value);
     }
 
-    // Goal: a follower's readers do not wait for the next heartbeat.
     [Fact]
     public void Followers_learn_of_events_at_once()
     {
@@ -70,7 +67,6 @@ public sealed class WatchTests
         }
     }
 
-    // Goal: the buffer is limited by count and by bytes. A reader at its start gets everything, in parts of whole indexes.
     [Theory]
     [InlineData(EventBuffer.EventsMax / 4, 0)]
     [InlineData(2, EventBuffer.BytesMax / 8)]
@@ -86,7 +82,6 @@ public sealed class WatchTests
         }
     }
 
-    // Goal: an index with more events than the buffer holds ends the watches, and not the server.
     [Fact]
     public void Too_many_events_at_one_index_are_lost()
     {
@@ -97,7 +92,6 @@ public sealed class WatchTests
         Assert.Equal([$"{next}: 0"], Watch(world, large).Batches.Select(NewsMachine.Text));
     }
 
-    // Goal: an entry cannot publish after its call has ended. One that a test has made itself publishes nothing.
     [Fact]
     public void Events_belong_to_a_call()
     {
@@ -108,7 +102,6 @@ public sealed class WatchTests
         Assert.Throws<InvalidOperationException>(() => keeper.Kept.Publish("late"u8));
     }
 
-    // Goal: a state machine whose events differ between servers fails the run.
     [Fact]
     public void Events_that_differ_are_found()
     {
@@ -117,7 +110,6 @@ public sealed class WatchTests
         Assert.Equal("watches", world.Run(Duration.Seconds(5)).Violation?.Checker);
     }
 
-    // Goal: the checker finds a gap, a repeated event, a restore that is passed over, and a loss without a cause.
     [Theory]
     [InlineData(1, 3, new[] { 3 }, false, "differ from those published")]
     [InlineData(2, 3, new[] { 2, 3 }, false, "differ from those published")]

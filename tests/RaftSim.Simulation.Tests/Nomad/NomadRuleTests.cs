@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Nomad;
 /// <summary>Tests the rules of the model of Nomad that no recording shows. Each question states its own expectations.</summary>
 public sealed class NomadRuleTests
 {
-    // Goal: the community edition gives votes without regard to zones, read replicas and versions.
     [Theory]
     [InlineData("servers 6;zones 3;at 1s expect voters 6")]
     [InlineData("servers 4;replica s3;at 1s expect voters 4")]
@@ -17,7 +16,6 @@ public sealed class NomadRuleTests
         Assert.NotEmpty(Tell("product nomad-enterprise;for 5s", lines, 1).Broken);
     }
 
-    // Goal: Enterprise has one voter in each zone, replaces it when gossip reports it, and migrates to newer servers.
     [Theory]
     [InlineData("servers 6;zones 3;at 1s expect voters 3")]
     [InlineData("servers 4;zones 3;leads s1;waiting s3 healthy 1h;for 80s;at 1s kill s0;at 30s expect no-vote s3;expect vote s3")]
@@ -25,7 +23,6 @@ public sealed class NomadRuleTests
     [InlineData("version 1.9.0;for 80s;at 1s add 3 version newer;expect version newer;expect voters 3")]
     public void Enterprise_has_zones_and_migrations(string lines) => AssertMet("product nomad enterprise;for 5s", lines);
 
-    // Goal: a question about a cluster starts from the described leader, votes and failures, however soon autopilot would act.
     [Theory]
     [InlineData("leads s2;at 0s expect leader s2")]
     [InlineData("timing raft_multiplier=10;requests every 50ms;never unhealthy")]
@@ -35,7 +32,7 @@ public sealed class NomadRuleTests
         + "for 90s;at 55s expect voters 3;expect voters 4")]
     public void The_described_state_holds_at_the_first_event(string lines) => AssertMet("product nomad;for 5s", lines);
 
-    // Goal: a leader without a majority steps down within its lease, and a server that autopilot removed returns by gossip.
+    // A leader without a majority steps down within its lease, and a server that autopilot removed returns by gossip.
     [Theory]
     [InlineData("leads s0;for 200s;at 1s isolate s0;at 8s expect leader;at 70s expect removed s0;at 70s heal;expect voters 3")]
     [InlineData("leads s0;at 1s kill s1 s2;at 2s expect no-leader")]
@@ -43,7 +40,7 @@ public sealed class NomadRuleTests
     [InlineData("leads s0;for 20s;at 1s delay s2 400ms;at 1s expect unhealthy within 15s;expect leader s0")]
     public void Faults_of_the_network_have_Nomads_effects(string lines) => AssertMet("product nomad;for 5s", lines);
 
-    // Goal: operators' requests work as in Nomad, which admits a removed server again while gossip lists it as alive.
+    // Operators' requests work as in Nomad, which admits a removed server again while gossip lists it as alive.
     [Theory]
     [InlineData("leads s0;at 1s transfer s1 s2;at 2s expect leader s2")]
     [InlineData("leads s0;for 90s;at 1s remove s0 s2;at 1100ms expect removed s2;expect voters 3")]
@@ -53,19 +50,17 @@ public sealed class NomadRuleTests
     [InlineData("version 1.9.0;for 80s;at 1s upgrade all 1.10.0;expect version 1.10.0;expect voters 3;expect healthy")]
     public void Requests_of_operators_have_Nomads_effects(string lines) => AssertMet("product nomad;for 5s", lines);
 
-    // Goal: servers that leave do so as in Nomad: together with the leader, and with a restart before they have ended.
+    // Servers that leave do so as in Nomad: together with the leader, and with a restart before they have ended.
     [Theory]
     [InlineData("for 20s;at 1s stop s0 s1;expect leader s2;expect servers 1")]
     [InlineData("for 40s;at 1s stop s1;at 2s restart s1;expect voters 3")]
     public void A_server_that_leaves_waits_for_its_removal(string lines) =>
         AssertMet("product nomad;timing leave_on_terminate=true;leads s0", lines);
 
-    // Goal: a candidate that wins an old term late has lost no data.
     [Fact]
     public void A_late_leader_of_an_old_term_is_harmless() => Assert.True(Tell(
         "product nomad;for 30s", "leads s0;at 1s delay all 50ms;at 2s transfer s0 s1;at 2100ms pause s1 20s", 1).Survives);
 
-    // Goal: a new partition replaces the last one, and the story says so.
     [Theory]
     [InlineData("nomad")]
     [InlineData("raftsim")]
@@ -73,7 +68,7 @@ public sealed class NomadRuleTests
         Tell($"product {product};for 9s", "at 1s isolate s1;at 3s isolate s2;at 5s heal;at 7s partition s0", 1).Lines,
         static line => line.Text.Contains("The earlier partition ends.", StringComparison.Ordinal));
 
-    // Goal: a suspicion lasts 30 s with five servers. With six it needs four confirmations for that, and it grows from eleven.
+    // A suspicion lasts 30 s with five servers. With six it needs four confirmations for that, and it grows from eleven.
     [Theory]
     [InlineData(5, 0, 30_000)]
     [InlineData(6, 0, 180_000)]
@@ -91,7 +86,6 @@ public sealed class NomadRuleTests
         Assert.Equal(Duration.Milliseconds(milliseconds), suspicion.End);
     }
 
-    // Goal: a seed decides the whole run, and a run can be cancelled.
     [Fact]
     public void A_run_depends_only_on_its_seed()
     {

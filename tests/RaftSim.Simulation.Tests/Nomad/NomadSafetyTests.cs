@@ -13,7 +13,6 @@ public sealed class NomadSafetyTests
         "isolate any 1", "partition any 2", "heal;restart all", "delay any 1 300ms", "block s0 s1", "cut-link s1 s2", "add 1",
     ];
 
-    // Goal: under random faults no committed entry is lost, and when they end every server votes and is healthy again.
     [Fact]
     public void The_model_keeps_its_entries_and_recovers()
     {

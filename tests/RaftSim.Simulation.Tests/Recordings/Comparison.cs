@@ -16,7 +16,9 @@ internal sealed record Timing(StoryEventKind Kind, string Name, decimal[] Record
     public decimal Error => (Comparison.Median(Recorded) - Comparison.Median(Predicted)) / Allowance;
 }
 
-/// <summary>Compares the runs of a recording with the stories of its question, by the rules in tests/compat/WhatIf/README.md.</summary>
+/// <summary>
+/// Compares the runs of a recording with the stories of its question, by the rules in tests/compat/WhatIf/README.md.
+/// </summary>
 internal sealed class Comparison
 {
     /// <summary>The recorder's precision in seconds: it polls, and gives up a request after this time.</summary>

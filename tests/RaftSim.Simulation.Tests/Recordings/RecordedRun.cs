@@ -4,7 +4,9 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Recordings;
 
-/// <summary>One run of a real cluster, in the format of tests/compat/WhatIf/README.md, and the question that describes it.</summary>
+/// <summary>
+/// One run of a real cluster, in the format of tests/compat/WhatIf/README.md, and the question that describes it.
+/// </summary>
 internal sealed partial class RecordedRun
 {
     /// <summary>The time of a question at which second 0 of a recording is.</summary>
@@ -146,9 +148,9 @@ internal sealed partial class RecordedRun
     [GeneratedRegex(
         @"^run: leader (?<leader>\w+), watched for (?<length>\d+) s, longest time without a write (?<wait>[\d.]+) s"
             + @"(, load (?<load>[\d.]+))?",
-        RegexOptions.ExplicitCapture, 10_000)]
+        RegexOptions.ExplicitCapture)]
     private static partial Regex Title();
 
-    [GeneratedRegex(@"^\d+ tolerance=(?<tolerance>\d+)", RegexOptions.None, 10_000)]
+    [GeneratedRegex(@"^\d+ tolerance=(?<tolerance>\d+)")]
     private static partial Regex Health();
 }

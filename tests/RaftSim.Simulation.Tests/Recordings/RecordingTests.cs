@@ -6,11 +6,12 @@ public sealed class RecordingTests
     private const string Stored = "tests/data/WhatIf/recordings";
     private const string Page = "tests/compat/WhatIf/README.md";
 
-    // Goal: for every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
+    // For every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
     // their README has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.
     [Theory]
     [InlineData("nomad", 200)]
     [InlineData("builtin", 40)]
+    [Extended]
     public void Stories_agree_with_real_clusters(string kind, int seeds)
     {
         string? fresh = Environment.GetEnvironmentVariable("RECORDINGS");
@@ -24,7 +25,7 @@ public sealed class RecordingTests
         }
     }
 
-    // Goal: a cluster with the engine dotnext, which is not simulated, ends as predicted. The manual shows how its times differ.
+    // A cluster with the engine dotnext, which is not simulated, ends as predicted. The manual shows how its times differ.
     [Fact]
     public void Clusters_of_DotNext_end_as_predicted()
     {
@@ -34,7 +35,7 @@ public sealed class RecordingTests
         CheckTable("dotnext", all);
     }
 
-    // Goal: each rule can fail: the wrong product, a missing setting or events in another order do not pass.
+    // Each rule can fail: the wrong product, a missing setting or events in another order do not pass.
     [Theory]
     [InlineData("nomad/kill-2-then-1", "product nomad", "product raftsim", "outcome")]
     [InlineData("nomad/kill-follower", "product nomad", "product raftsim", "range")]
@@ -52,7 +53,7 @@ public sealed class RecordingTests
             Comparison.Misses([new(name, recording, 3)]), miss => miss.StartsWith($"{rule}: ", StringComparison.Ordinal));
     }
 
-    // Goal: times that are each possible, but always early, break the rule for medians: in one scenario, and over several.
+    // Times that are each possible, but always early, break the rule for medians: in one scenario, and over several.
     [Theory]
     [InlineData(Comparison.SampleMin, 1)]
     [InlineData(1, Comparison.SampleMin)]

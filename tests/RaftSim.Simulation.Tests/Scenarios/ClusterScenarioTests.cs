@@ -5,8 +5,6 @@ namespace RaftSim.Simulation.Tests.Scenarios;
 /// <summary>Tests scenarios about zones, versions, settings and upgrades.</summary>
 public sealed class ClusterScenarioTests
 {
-    // Goal: each zone has one voter. Another zone provides a substitute while a zone is lost, and afterwards the votes
-    // are as before.
     [Fact]
     public void A_lost_zone_is_replaced_and_comes_back()
     {
@@ -26,7 +24,6 @@ public sealed class ClusterScenarioTests
             """).Run().RequireSuccess();
     }
 
-    // Goal: servers with a newer version that join take over all votes.
     [Fact]
     public void New_servers_take_over_from_old_ones()
     {
@@ -42,7 +39,6 @@ public sealed class ClusterScenarioTests
             """).Run().RequireSuccess();
     }
 
-    // Goal: an in-place upgrade restarts one server after the other, and all keep their votes.
     [Fact]
     public void An_upgrade_in_place_keeps_the_votes()
     {
@@ -57,7 +53,6 @@ public sealed class ClusterScenarioTests
             """).Run().RequireSuccess();
     }
 
-    // Goal: settings apply from the start and to every later line, in all spellings of their names.
     [Fact]
     public void Settings_decide_whether_dead_servers_are_removed()
     {
@@ -68,7 +63,6 @@ public sealed class ClusterScenarioTests
         SimScenario.Parse(Lines + "at 1s autopilot minquorum=5\nexpect vote s4").Run().RequireSuccess();
     }
 
-    // Goal: a failed expectation or a forbidden condition fails the run. The report contains the line and the actual state.
     [Theory]
     [InlineData("expect healthy", "expect healthy: but s2 is unhealthy")]
     [InlineData("expect tolerance 1", "expect tolerance 1: but it is 0")]
@@ -88,7 +82,6 @@ public sealed class ClusterScenarioTests
         Assert.Contains(why, violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: every description of a cluster can be formatted and parsed back, and gives the same run.
     [Fact]
     public void A_cluster_is_read_as_it_is_written()
     {
@@ -116,7 +109,6 @@ public sealed class ClusterScenarioTests
         Assert.Equal(story.Run().TraceHash, again.Run().TraceHash);
     }
 
-    // Goal: servers that are down at the start are down in a test, too, without a line that lets the cluster settle.
     [Fact]
     public void Servers_that_are_down_at_the_start_are_down_in_a_test()
     {
@@ -129,7 +121,6 @@ public sealed class ClusterScenarioTests
             """).Run().RequireSuccess();
     }
 
-    // Goal: a name that looks like the number of another server is treated as a name.
     [Fact]
     public void Servers_may_have_names_that_look_like_numbers()
     {
@@ -139,7 +130,6 @@ public sealed class ClusterScenarioTests
         Assert.EndsWith("there is no s0: servers are s1, s2, s3", error, StringComparison.Ordinal);
     }
 
-    // Goal: a scenario can run on another cluster than its own, and changes only the settings that it names.
     [Fact]
     public void A_question_is_asked_of_another_cluster()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Scenarios;
 /// <summary>Tests that RaftSim's servers start as the lines describe them, in a story and in a checked run.</summary>
 public sealed class DescribedStartTests
 {
-    // Goal: the described state holds at the first event, and autopilot goes on from it, with every checker watching.
     [Theory]
     [InlineData("servers 5\nleads s3\nat 0s expect leader s3")]
     [InlineData("servers 5\nwaiting s0 s2\nat 9s expect no-vote s0 s2\nat 18s expect voters 3\n"
@@ -35,7 +34,6 @@ public sealed class DescribedStartTests
         Assert.Equal(broken is null, scenario.TellUnless(null, 2).Broken.Count == 0);
     }
 
-    // Goal: servers that wait for their votes do not save a cluster whose voters fail, however long they have waited.
     [Theory]
     [InlineData("0s")]
     [InlineData("1m")]
@@ -45,13 +43,12 @@ public sealed class DescribedStartTests
         Assert.All(Enumerable.Range(1, 4), seed => Assert.False(question.TellUnless(null, (ulong)seed).Survives));
     }
 
-    // Goal: a delay applies in each direction, so a write takes twice as long.
+    // A delay applies in each direction, so a write takes twice as long.
     [Fact]
     public void A_delay_slows_writes_down() => Assert.InRange(
         SimScenario.Parse("leads s0\nfor 20s\nat 0s delay s0 150ms").TellUnless(null, 1).Result.Times.Commands.Percentile(1),
         Duration.Milliseconds(300), Duration.Milliseconds(320), Comparer<Duration>.Default);
 
-    // Goal: a state that cannot be reached, or that autopilot has already cleaned up, is mentioned.
     [Theory]
     [InlineData("leads s0\ndown s1 s2", "Not as expected: the cluster cannot start as described: s0 is not the leader.")]
     [InlineData("servers 5\ndown s4", "s4 is down, and no longer counts as a member.")]
@@ -59,7 +56,7 @@ public sealed class DescribedStartTests
         SimScenario.Parse($"{lines}\nfor 5s").TellUnless(null, 1).Lines,
         line => line.Text.Contains(sentence, StringComparison.Ordinal));
 
-    // Goal: the first event falls anywhere in autopilot's round, as it does in a real cluster.
+    // The first event falls anywhere in autopilot's round, as it does in a real cluster.
     [Fact]
     public void The_seeds_cover_the_round_of_autopilot()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Scenarios;
 /// <summary>Tests the lines about the product, its timing, and the names and roles of servers.</summary>
 public sealed class ProductScenarioTests
 {
-    // Goal: a saved question uses the servers' own names, and reads back as the same question.
     [Theory]
     [InlineData("servers s1 s2 s3 s4;product Nomad;leads s2;down s4;waiting s1 healthy 3s",
         "down s4;leads s2;waiting s1 healthy 3s")]
@@ -22,7 +21,6 @@ public sealed class ProductScenarioTests
         Assert.Equal(written, SimScenario.Parse(written).ToString());
     }
 
-    // Goal: a server that is added has the version of the cluster, and the next free name of its pattern.
     [Theory]
     [InlineData("servers s1 s2 s3", "s4 s5")]
     [InlineData("servers db-08 db-10 db-09", "db-11 db-12")]
@@ -35,7 +33,6 @@ public sealed class ProductScenarioTests
         Assert.Equal(("1.9.3", "1.9.3"), (cluster.At(3).Version, cluster.At(4).Version));
     }
 
-    // Goal: a question about a running cluster has its product and timing, unless it names others.
     [Fact]
     public void A_given_cluster_brings_its_product()
     {
@@ -46,7 +43,6 @@ public sealed class ProductScenarioTests
         Assert.Equal("raft_multiplier=3 leave_on_terminate=true", asked.Cluster.Timing.Write(Product.Nomad));
     }
 
-    // Goal: what a product does not have, or a cluster cannot be, is refused with the value and the rule.
     [Theory]
     [InlineData("product consul", "must be one of raftsim, nomad, nomad-enterprise")]
     [InlineData("product nomad;at 1s full-disk s0", "full-disk is not modelled for Nomad: it needs product raftsim")]
@@ -69,7 +65,6 @@ public sealed class ProductScenarioTests
     public void An_impossible_line_is_refused(string lines, string rule) =>
         Assert.Contains(rule, Assert.Throws<FormatException>(() => Parse(lines)).Message, StringComparison.Ordinal);
 
-    // Goal: a question about Nomad never runs on RaftSim's servers by mistake.
     [Fact]
     public void A_question_about_Nomad_has_no_world() => Assert.StartsWith(
         "product nomad: ", Assert.Throws<InvalidOperationException>(() => Parse("product nomad").Run()).Message,

@@ -18,8 +18,6 @@ public sealed class ScenarioTextTests
         "\u00A0", "\0", "\uFFFD", "é", "lose-all", "strike", "crash,drop",
     ];
 
-    // Goal: no text makes the reader throw; what it refuses has a place in the text, and what it reads it writes so that it reads
-    // the same again.
     [Fact]
     public void Every_text_is_read_or_refused_with_its_place()
     {
@@ -47,7 +45,6 @@ public sealed class ScenarioTextTests
         }
     }
 
-    // Goal: a line with any one of its letters missing, doubled or changed is read or refused, never worse.
     [Fact]
     public void Every_typo_in_a_line_is_parsed_or_refused()
     {

@@ -35,7 +35,6 @@ public sealed class SimScenarioTests
         at 19s  expect voters 5
         """;
 
-    // Goal: every verb takes effect at its time, no rule is violated, and the cluster recovers.
     [Fact]
     public void A_scenario_does_what_it_says()
     {
@@ -52,7 +51,6 @@ public sealed class SimScenarioTests
         Assert.Contains(": transfer leadership to s2:4647\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: a formatted scenario parses back to itself, and both give the same run.
     [Fact]
     public void A_scenario_is_read_as_it_is_written()
     {
@@ -62,7 +60,6 @@ public sealed class SimScenarioTests
         Assert.Equal(story.Run().TraceHash, again.Run().TraceHash);
     }
 
-    // Goal: a scenario with "swarm" and faults gives the same run as the seed on the command line.
     [Fact]
     public void A_scenario_of_a_seed_is_the_run_of_that_seed()
     {
@@ -71,7 +68,7 @@ public sealed class SimScenarioTests
         Assert.Equal(seed.TraceHash, scenario.TraceHash);
     }
 
-    // Goal: a shortened run with the original planned length is the same up to its end, including newcomers.
+    // A shortened run with the original planned length is the same up to its end, including newcomers.
     [Fact]
     public void A_run_that_is_planned_longer_is_the_same_up_to_its_end()
     {
@@ -86,7 +83,6 @@ public sealed class SimScenarioTests
         Assert.Equal(expected, cut.ToString().Split('\n')[..expected.Length]);
     }
 
-    // Goal: a wiped server returns with a new identity, and a server that left returns, too.
     [Fact]
     public void Wiped_and_removed_servers_come_back()
     {
@@ -99,7 +95,6 @@ public sealed class SimScenarioTests
         Assert.Equal(1, result.Faults[FaultKind.Wipe]);
     }
 
-    // Goal: every verb for disks and links has its effect, and lasting faults end.
     [Fact]
     public void Disks_and_links_fail_as_a_scenario_says()
     {
@@ -139,7 +134,6 @@ public sealed class SimScenarioTests
         Assert.Contains("\n13s s0 and s2 can reach each other again\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: a failed expectation fails the run, and the report names its line.
     [Theory]
     [InlineData("at 0s expect leader", "there is no leader")]
     [InlineData("at 2s expect committed 9999", "expect committed 9999: but ")]
@@ -154,7 +148,6 @@ public sealed class SimScenarioTests
         Assert.Contains(why, violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: the trace of a failed run is flushed immediately, so it is complete even if the program crashes.
     [Fact]
     public void The_trace_of_a_failure_is_written_out_at_once()
     {
@@ -164,7 +157,6 @@ public sealed class SimScenarioTests
         Assert.Contains("2s FAILED scenario: ", Encoding.UTF8.GetString(written.ToArray()), StringComparison.Ordinal);
     }
 
-    // Goal: an error is reported with its line and column, the value and the rule.
     [Theory]
     [InlineData("seed x", 6, "must be a whole number from 0 to 18446744073709551615")]
     [InlineData("\nseed 1\nseed 2", 1, "appears twice")]

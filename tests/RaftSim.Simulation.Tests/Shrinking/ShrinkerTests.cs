@@ -6,6 +6,7 @@ using RaftSim.Simulation.Timing;
 namespace RaftSim.Simulation.Tests.Shrinking;
 
 /// <summary>Tests that a failing run is reduced to its essential parts, which still fail in the same way.</summary>
+[Extended]
 public sealed class ShrinkerTests
 {
     private const ulong Seed = 43;
@@ -13,7 +14,6 @@ public sealed class ShrinkerTests
     private static readonly FaultPlan Plan = FaultPlan.Of(
         FaultKind.Crash, FaultKind.Remove, FaultKind.Pause, FaultKind.Partition, FaultKind.Drop, FaultKind.Burst);
 
-    // Goal: of hundreds of decisions, exactly the three that cause the failure are left.
     [Fact]
     public void A_run_is_reduced_to_exactly_the_decisions_that_cause_the_failure()
     {
@@ -28,7 +28,6 @@ public sealed class ShrinkerTests
         Assert.Equal(left.Result.Violation.Time, left.Scenario.Duration);
     }
 
-    // Goal: single requests and single messages are kept if they matter, and faults are removed.
     [Fact]
     public void Requests_and_messages_that_matter_are_kept()
     {
@@ -45,8 +44,6 @@ public sealed class ShrinkerTests
             twice.Decisions.Select(entry => entry.Decision.Kind).Order());
     }
 
-    // Goal: the reduced run can be written to a file and read again. It then fails in the same way with the same
-    // events, and its trace shows the failure.
     [Fact]
     public void A_shrunk_run_can_be_written_and_read_again()
     {
@@ -63,8 +60,6 @@ public sealed class ShrinkerTests
         Assert.Contains("3 of ", left.ToString(), StringComparison.Ordinal);
     }
 
-    // Goal: a failure that appears only after the end of the faults, but is caused by one of them, is reduced, too, in
-    // decisions and in time.
     [Fact]
     public void A_failure_after_the_faults_end_is_reduced_to_a_short_fault_period()
     {
@@ -75,7 +70,7 @@ public sealed class ShrinkerTests
         Assert.True(left.Result.Violation!.Time > left.Scenario.Duration);
     }
 
-    // Goal: new servers join when the seed decides, however short the run becomes. A failure that depends on them ends
+    // New servers join when the seed decides, however short the run becomes. A failure that depends on them ends
     // the run at that moment, and the written scenario gives the same run.
     [Theory]
     [InlineData(2)]
@@ -93,7 +88,6 @@ public sealed class ShrinkerTests
         Assert.Equal(left.Result.TraceHash, read.Run(adjust: With(() => new Latecomer(founders))).TraceHash);
     }
 
-    // Goal: if a checker does not fail again in the same run, shrinking still succeeds and reports the original failure.
     [Fact]
     public void A_failure_that_is_not_reproduced_is_reported_as_first_observed()
     {
@@ -104,8 +98,6 @@ public sealed class ShrinkerTests
         Assert.Null(left.Scenario.Only);
     }
 
-    // Goal: the steps of a script after the failure are removed together with the remaining time, and the result can be
-    // read again.
     [Fact]
     public void Steps_after_the_failure_are_dropped()
     {
@@ -115,7 +107,6 @@ public sealed class ShrinkerTests
         Assert.Equal(Duration.Seconds(2), left.Scenario.Duration);
     }
 
-    // Goal: shrinking does not exceed the allowed number of runs, and its result still fails in the same way.
     [Fact]
     public void Shrinking_respects_its_run_limit_and_reports_progress()
     {
@@ -131,7 +122,6 @@ public sealed class ShrinkerTests
         Assert.Equal([1, 2, 3, 4, 5, 6], told.Select(progress => progress.Runs));
     }
 
-    // Goal: cancelled shrinking starts no further attempts, and returns its result so far.
     [Fact]
     public void Cancelled_shrinking_returns_the_smallest_run_so_far()
     {
@@ -153,11 +143,10 @@ public sealed class ShrinkerTests
         Assert.EndsWith("after 2 runs: nothing else was tried", untried.ToString(), StringComparison.Ordinal);
     }
 
-    // Goal: a run that breaks no promise is not shrunk.
     [Fact]
     public void A_run_that_does_not_fail_is_not_shrunk() => Assert.Null(new Shrinker(Scenario).Shrink());
 
-    // Goal: a run can fail because something never happened. No decision causes such a failure, so it is reported unchanged.
+    // A run can fail because something never happened. No decision causes such a failure, so it is reported unchanged.
     [Fact]
     public void A_failure_caused_by_a_missing_fault_is_left_unchanged()
     {
@@ -167,7 +156,6 @@ public sealed class ShrinkerTests
         Assert.Null(left.Scenario.Only);
     }
 
-    // Goal: a run that took too long is reduced to one that still takes too long, and not to one without any commands.
     [Fact]
     public void A_run_that_exceeds_a_time_limit_still_exceeds_it_after_shrinking()
     {

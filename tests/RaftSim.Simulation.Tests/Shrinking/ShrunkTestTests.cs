@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Shrinking;
 /// <summary>Tests the test code that shrinking writes. One such test is compiled and run with all others.</summary>
 public sealed class ShrunkTestTests
 {
-    // Goal: the written code is exactly the file Worlds/Seed708Tests.cs, which is compiled and run here like any other test.
+    // The written code is exactly the file Worlds/Seed708Tests.cs, which is compiled and run here like any other test.
     [Fact]
     public void The_generated_test_compiles_and_runs()
     {
@@ -29,10 +29,10 @@ public sealed class ShrunkTestTests
         };
         DecisionLog log = new();
         SimulationResult result = few.Run(decisions: log).RequireSuccess();
-        Golden.Check("tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs", new ShrunkRun(few, result, log.Entries, null).ToTest());
+        Golden.Check(
+            "tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs", new ShrunkRun(few, result, log.Entries, null).ToTest());
     }
 
-    // Goal: a world without swarm settings is written with its faults and workload.
     [Fact]
     public void Worlds_without_a_swarm_are_written_with_their_workload()
     {
@@ -50,7 +50,6 @@ public sealed class ShrunkTestTests
         Assert.Contains(".WithOnly([])", test, StringComparison.Ordinal);
     }
 
-    // Goal: all lines of a script are part of the written test, which parses the scenario.
     [Theory]
     [InlineData("at 1s crash s1\nat 2s expect committed 900\n", "scenario after 2s: ")]
     [InlineData("swarm\nfor 5s\nrequire commands max <= 1ns\n", "required after ")]
@@ -66,7 +65,6 @@ public sealed class ShrunkTestTests
         Assert.Contains("            .Run()\n            .RequireSuccess();", test, StringComparison.Ordinal);
     }
 
-    // Goal: for a run with custom options, the written test has a placeholder for them. Without custom options, it has none.
     [Fact]
     public void Worlds_with_custom_options_are_written_with_a_placeholder()
     {

@@ -14,7 +14,6 @@ public sealed class ElectionStateTests
 {
     private readonly WatchRig _rig = new();
 
-    // Goal: votes count as split once a later term is won, but not while a candidate may still win.
     [Fact]
     public void Votes_are_split_when_a_later_term_is_won()
     {
@@ -26,7 +25,6 @@ public sealed class ElectionStateTests
         Assert.True(_rig.Has(SimState.WonAfterSplitVote));
     }
 
-    // Goal: if one of two candidates wins the term, the votes never count as split.
     [Fact]
     public void Votes_are_not_split_when_the_term_is_won()
     {
@@ -37,8 +35,6 @@ public sealed class ElectionStateTests
         Assert.False(_rig.Has(SimState.SplitVote));
     }
 
-    // Goal: the reasons why a leader steps down within its term are distinguished: it has lost its quorum, or its own
-    // disk is slow.
     [Theory]
     [InlineData(2, SimState.LeaderLosesQuorum)]
     [InlineData(1, SimState.LeaderYieldsToFasterDisks)]
@@ -55,7 +51,6 @@ public sealed class ElectionStateTests
         Assert.False(_rig.Has(other));
     }
 
-    // Goal: a leader that a newer term deposes has not lost its quorum.
     [Fact]
     public void A_newer_term_is_not_a_lost_quorum()
     {
@@ -64,7 +59,6 @@ public sealed class ElectionStateTests
         Assert.False(_rig.Has(SimState.LeaderLosesQuorum));
     }
 
-    // Goal: if a new leader is elected before the old one steps down, there are two leaders at once.
     [Fact]
     public void Two_leaders_coexist_until_the_old_one_learns_the_new_term()
     {
@@ -76,7 +70,6 @@ public sealed class ElectionStateTests
         Assert.True(_rig.Has(SimState.TwoLeaders));
     }
 
-    // Goal: the time without a leader is measured from the end of the last leader to the election of the next.
     [Fact]
     public void Time_without_a_leader_counts()
     {
@@ -92,7 +85,6 @@ public sealed class ElectionStateTests
         Assert.True(_rig.Has(SimState.ThirtySecondsUnled));
     }
 
-    // Goal: the state is reached only if a server stops after it has voted for another one and before it sends its answer.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -108,7 +100,6 @@ public sealed class ElectionStateTests
         Assert.Equal(!hasAnswered, _rig.Has(SimState.CrashAfterVote));
     }
 
-    // Goal: requests for votes are distinguished by the log and the earlier votes of the server that receives them.
     [Fact]
     public void Requests_for_votes_are_distinguished()
     {
@@ -123,7 +114,6 @@ public sealed class ElectionStateTests
         Assert.True(_rig.Has(SimState.VoteWithShortLog));
     }
 
-    // Goal: an aborted transfer is detected, and so is a transfer to a server that lags or is down.
     [Fact]
     public void Transfers_are_watched()
     {

@@ -12,7 +12,6 @@ public sealed class LogAndRequestStateTests
 {
     private readonly WatchRig _rig = new();
 
-    // Goal: the lost end of a log is measured in entries.
     [Fact]
     public void Truncated_log_tails_are_counted()
     {
@@ -24,7 +23,6 @@ public sealed class LogAndRequestStateTests
         Assert.False(_rig.Has(SimState.TailOfHundredLost));
     }
 
-    // Goal: commands with an unknown outcome are distinguished by when they were applied, if ever.
     [Fact]
     public void Unknown_outcomes_are_distinguished()
     {
@@ -43,7 +41,6 @@ public sealed class LogAndRequestStateTests
         Assert.True(_rig.Has(SimState.UnknownNeverDone));
     }
 
-    // Goal: the time in which a majority is down ends when enough servers run again.
     [Theory]
     [InlineData(4, false)]
     [InlineData(5, true)]
@@ -58,7 +55,6 @@ public sealed class LogAndRequestStateTests
         Assert.Equal(isLong, _rig.Has(SimState.MajorityDownFiveSeconds));
     }
 
-    // Goal: a server that replaces its own earlier installation is distinguished from one that uses another server's address.
     [Fact]
     public void A_server_with_another_disk_is_known_by_its_id()
     {
@@ -71,8 +67,6 @@ public sealed class LogAndRequestStateTests
         static EventCode Replaced(ReasonCode reason) => new(EventAction.ReplaceServer, EventPhase.Issued, reason);
     }
 
-    // Goal: a message to an earlier installation of a server is recognized by its disk id. One to the current
-    // installation does not count.
     [Fact]
     public void A_message_to_a_former_self_is_detected()
     {

@@ -17,7 +17,6 @@ public sealed class PolicyStateTests
     public PolicyStateTests() => _watch = new StateWatch(
         2, () => default, _ => new ServerSight(default, new(Duration.Seconds(100).Nanos), 1, default, _state));
 
-    // Goal: promotions and demotions are distinguished by their reasons.
     [Theory]
     [InlineData(EventAction.Promote, ReasonCode.ZoneWithoutVoter, SimState.StandbyTakesOver)]
     [InlineData(EventAction.Promote, ReasonCode.StandsInForZone, SimState.StandsInForZone)]
@@ -35,7 +34,6 @@ public sealed class PolicyStateTests
         Assert.Equal(1, _watch.Reached.Count);
     }
 
-    // Goal: each status of an upgrade counts as a state, and so does an upgrade that continues under another leader.
     [Fact]
     public void The_phase_of_an_upgrade_is_read_from_the_state()
     {
@@ -58,7 +56,7 @@ public sealed class PolicyStateTests
         Assert.True(_watch.Reached.Contains(SimState.UpgradeDisabled));
     }
 
-    // Goal: a replica counts as kept from voting only if it was healthy for long enough to be promoted.
+    // A replica counts as kept from voting only if it was healthy for long enough to be promoted.
     [Theory]
     [InlineData(90, false)]
     [InlineData(89, true)]

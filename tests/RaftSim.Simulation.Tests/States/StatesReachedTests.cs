@@ -3,7 +3,6 @@ namespace RaftSim.Simulation.Tests.States;
 /// <summary>Tests the catalogue of states: as a set, as a page, and as a requirement for campaigns.</summary>
 public sealed class StatesReachedTests
 {
-    // Goal: sets of states can be combined, and the missing states are the rest of the catalogue.
     [Fact]
     public void Sets_of_states_are_merged()
     {
@@ -15,8 +14,6 @@ public sealed class StatesReachedTests
         Assert.DoesNotContain(StatesReached.All[0], reached.Missing);
     }
 
-    // Goal: a long campaign must reach every state of the catalogue. One with fewer worlds, shorter runs or other
-    // faults need not reach any.
     [Fact]
     public void A_long_campaign_must_reach_every_state()
     {
@@ -34,8 +31,9 @@ public sealed class StatesReachedTests
         Assert.Empty(reached.OwedBy(2_000, FaultPlan.All, Duration.Seconds(59)));
     }
 
-    // Goal: a few worlds reach most of the catalogue, which shows that the world reports to the detector.
+    // A few worlds reach most of the catalogue, which shows that the world reports to the detector.
     [Fact]
+    [Extended]
     public void A_few_worlds_reach_the_common_states()
     {
         StatesReached reached = default;
@@ -50,7 +48,6 @@ public sealed class StatesReachedTests
         Assert.True(reached.Contains(SimState.VoterStartsAgain));
     }
 
-    // Goal: user-defined states are listed in addition to those of the catalogue, each only once.
     [Fact]
     public void Custom_states_are_listed()
     {

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Storage;
 /// <summary>Tests the log on a disk that needs free space for every write, as on btrfs and ZFS.</summary>
 public sealed class CopyOnWriteTests
 {
-    // Goal: when such a disk is full, it refuses even a write to existing bytes, which stay unchanged.
+    // When such a disk is full, it refuses even a write to existing bytes, which stay unchanged.
     [Theory]
     [InlineData(false, DiskStatus.Ok)]
     [InlineData(true, DiskStatus.Full)]
@@ -28,7 +28,7 @@ public sealed class CopyOnWriteTests
         }
     }
 
-    // Goal: whenever the disk becomes full, the log keeps its unwritten batches and writes them once there is space
+    // Whenever the disk becomes full, the log keeps its unwritten batches and writes them once there is space
     // again, with or without crashes. Such a disk may also refuse to give a new segment its name.
     [Theory]
     [InlineData(false)]

@@ -18,7 +18,6 @@ public sealed class DataFolderTests
 
     private SimServer Server => _world.At(0);
 
-    // Goal: snapshots come exactly on time. The folder keeps one, and the segments of the trailing entries, and drops the rest.
     [Fact]
     public void The_log_is_compacted_as_the_settings_say()
     {
@@ -38,7 +37,6 @@ public sealed class DataFolderTests
         }
     }
 
-    // Goal: a folder that opens without a part of its log is detected. One that is refused is no violation.
     [Fact]
     public void Damage_that_goes_unnoticed_is_detected()
     {
@@ -56,7 +54,6 @@ public sealed class DataFolderTests
         Assert.Equal("the server starts without all that it had", check.Judge(whole, earlier));
     }
 
-    // Goal: whatever faults have done to a folder, it has the documented format.
     [Theory]
     [Seeds(4, 200)]
     public void Faults_leave_the_documented_format(ulong seed)
@@ -67,7 +64,6 @@ public sealed class DataFolderTests
         Assert.All(world.Servers, static server => StoredFormat.Read(server));
     }
 
-    // Goal: a header, a frame or a chunk that does not have the documented format is detected.
     [Theory]
     [InlineData(".seg", 12, "has a wrong header")]
     [InlineData(".seg", 1_028, "cannot be read")]
@@ -80,7 +76,6 @@ public sealed class DataFolderTests
         Assert.Contains(why, Record.Exception(() => StoredFormat.Read(Server))?.Message, StringComparison.Ordinal);
     }
 
-    // Goal: the tool does not count the frames of deleted segments as those of the first one that is left.
     [Fact]
     public void The_first_segment_of_a_compacted_log_is_shown_with_its_own_frames()
     {
@@ -91,7 +86,7 @@ public sealed class DataFolderTests
         Assert.InRange(first.Frames, 1UL, (ulong)(first.Bytes / LogFormat.FrameHeaderBytes));
     }
 
-    // Goal: an idle log gets a mark, so that damage to its last batch does not look like a torn write.
+    // An idle log gets a mark, so that damage to its last batch does not look like a torn write.
     [Fact]
     public void An_idle_log_is_marked()
     {

@@ -5,9 +5,8 @@ namespace RaftSim.Simulation.Tests.Storage;
 /// <summary>Tests that reading a folder after a crash shows what the server will recover from it.</summary>
 public sealed class LogReaderCrashTests
 {
-    // Goal: after crashes of all kinds, the reader finds no damage and exactly the state that the server then recovers,
-    // even if it drops a torn end. Reading changes nothing.
     [Fact]
+    [Extended]
     public void Reading_a_crashed_folder_shows_what_its_server_recovers()
     {
         int torn = 0;

@@ -10,7 +10,6 @@ public sealed class SimDiskDrawTests
     private const int Operations = 400;
     private static readonly SimDiskOptions _failing = new() { FailuresPerMillion = 200_000, SyncFailuresPerMillion = 300_000 };
 
-    // Goal: stalls of some operations change neither the delays nor the failures of others.
     [Fact]
     public void Stalls_leave_other_operations_as_they_were()
     {
@@ -22,7 +21,6 @@ public sealed class SimDiskDrawTests
         Assert.InRange(same, Operations / 2, Operations - 1);
     }
 
-    // Goal: enabling failures changes no delay, and both kinds of failures have their own random decisions.
     [Fact]
     public void Failures_leave_delays_as_they_were()
     {
@@ -33,7 +31,6 @@ public sealed class SimDiskDrawTests
         Assert.DoesNotContain(plain, one => one.Status == DiskStatus.Failed);
     }
 
-    // Goal: the length of one life of a disk does not affect the next one.
     [Fact]
     public void The_length_of_one_incarnation_does_not_affect_the_next()
     {

@@ -20,7 +20,7 @@ public sealed class SimDiskFaultTests
         Do(DiskOpKind.Sync);
     }
 
-    // Goal: if one sync fails, the next crash loses the data that it should have made durable, as on Linux.
+    // If one sync fails, the next crash loses the data that it should have made durable, as on Linux.
     [Fact]
     public void A_failed_sync_loses_what_it_covers()
     {
@@ -33,7 +33,6 @@ public sealed class SimDiskFaultTests
         Assert.Equal([1, 2, 3], _disk.ReadAll(_file));
     }
 
-    // Goal: a failed operation changes nothing, and the next one succeeds.
     [Fact]
     public void A_failed_operation_does_nothing()
     {
@@ -45,7 +44,6 @@ public sealed class SimDiskFaultTests
         Assert.Equal([SimDiskFault.Failure], _noted);
     }
 
-    // Goal: a lying sync reports success and the program can read what it wrote, but a crash loses the data.
     [Fact]
     public void A_lying_sync_shows_at_the_crash()
     {
@@ -58,7 +56,6 @@ public sealed class SimDiskFaultTests
         Assert.Equal([1, 2, 3], _disk.ReadAll(_file));
     }
 
-    // Goal: one write goes to another place, and its intended place stays unchanged.
     [Fact]
     public void A_misdirected_write_goes_elsewhere()
     {
@@ -70,7 +67,6 @@ public sealed class SimDiskFaultTests
         Assert.Equal([SimDiskFault.Misdirected], _noted);
     }
 
-    // Goal: a requested torn write takes effect at the next write of several sectors, and not at one within a single sector.
     [Fact]
     public void A_write_is_torn_only_when_it_has_several_sectors()
     {
@@ -83,7 +79,6 @@ public sealed class SimDiskFaultTests
         Assert.False(_disk.IsTearing);
     }
 
-    // Goal: bit rot changes one bit of durable data in one file, which must have a minimum length.
     [Fact]
     public void Bit_rot_changes_one_durable_bit()
     {

@@ -13,13 +13,11 @@ public sealed class SnapshotCrashTests
 
     public static TheoryData<ulong> OpeningSeeds => Repeats.AreFull ? [4, 5] : [4];
 
-    // Goal: a server takes, abandons and fetches snapshots, and truncates its log. After a crash at any disk operation,
-    // there is one complete snapshot, at least as new as the last one reported, and every durable batch is in it or in
-    // the log after it.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Extended]
     public void Crash_at_every_operation_leaves_a_whole_snapshot_and_its_log(ulong seed)
     {
         int crashAt = 0;
@@ -53,9 +51,10 @@ public sealed class SnapshotCrashTests
         Assert.True(untold > 10, $"{untold} snapshots whole but not told show little");
     }
 
-    // Goal: the same holds if the server crashes again while it opens, cleans up and continues to use a crashed folder.
+    // The same holds if the server crashes again while it opens, cleans up and continues to use a crashed folder.
     [Theory]
     [MemberData(nameof(OpeningSeeds))]
+    [Extended]
     public void Crash_at_every_operation_of_an_opening_leaves_a_whole_snapshot_and_its_log(ulong seed)
     {
         int recoveries = 0;
@@ -82,8 +81,6 @@ public sealed class SnapshotCrashTests
         Assert.True(recoveries > 1000, $"{recoveries} recoveries show little");
     }
 
-    // Goal: long lives with many crashes of all kinds end with one snapshot and a short log. After each crash, a reader
-    // finds no damage and the same snapshot from which the server then starts.
     [Fact]
     public void Repeated_crashes_leave_a_whole_snapshot_and_its_log()
     {

@@ -7,7 +7,6 @@ public sealed class SparseBytesTests
 {
     private const int Bytes = 8 * SparseBytes.PageBytes;
 
-    // Goal: writes, zeros and copies have the same results as in plain arrays, across pages and in pages never written.
     [Property(Replay = "1,7", QuietOnSuccess = true)]
     public void Pages_behave_like_one_array(ulong seed)
     {

@@ -13,7 +13,6 @@ public sealed class WriteAheadLogCrashTests
 
     public static TheoryData<ulong> RecoverySeeds => Repeats.AreFull ? [4, 5] : [4];
 
-    // Goal: durable data survives a crash before, during and after every disk operation in the life of a server.
     [Theory]
     [MemberData(nameof(LifeSeeds))]
     public void Crash_at_every_operation_recovers_what_was_durable(ulong seed)
@@ -42,7 +41,7 @@ public sealed class WriteAheadLogCrashTests
         Assert.True(crashAt > 50, $"a life of {crashAt} operations shows little");
     }
 
-    // Goal: the same holds for another crash while a crashed log is being recovered, which can tear the write that
+    // The same holds for another crash while a crashed log is being recovered, which can tear the write that
     // removes the torn end.
     [Theory]
     [MemberData(nameof(RecoverySeeds))]
@@ -72,7 +71,6 @@ public sealed class WriteAheadLogCrashTests
         Assert.True(recoveries > 1000, $"{recoveries} recoveries show little");
     }
 
-    // Goal: durable data survives long lives with many crashes of all kinds, and nothing that was cut off ever comes back.
     [Fact]
     public void Repeated_crashes_recover_what_was_durable()
     {
@@ -101,7 +99,7 @@ public sealed class WriteAheadLogCrashTests
         Assert.True(faults[(int)SimDiskFault.NameLost] > 200, "hardly a name was lost");
     }
 
-    // Goal: frames that a crash leaves after the torn end of a log never connect to the frames that overwrite them. All
+    // Frames that a crash leaves after the torn end of a log never connect to the frames that overwrite them. All
     // frames have the length of a sector here. One write contains several of them, the crash loses some and keeps later
     // ones, and then one more is written.
     [Fact]
@@ -135,7 +133,7 @@ public sealed class WriteAheadLogCrashTests
         Assert.True(shorter > 20, $"an end was torn in {shorter} of 100 cases");
     }
 
-    // Goal: after a failed sync, the log reports nothing as durable. If only the process restarts, the lost pages are
+    // After a failed sync, the log reports nothing as durable. If only the process restarts, the lost pages are
     // still in the cache, and the log makes them durable before it builds on them (fsyncgate, M07).
     [Fact]
     public void Failed_operations_are_final_and_a_restart_trusts_no_lost_page()

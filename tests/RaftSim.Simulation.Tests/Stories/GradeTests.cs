@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Stories;
 /// <summary>A verdict is graded by what really happens, whatever the cluster reports.</summary>
 public sealed class GradeTests
 {
-    // Goal: each grade is given where it belongs, with its figures.
     [Theory]
     [InlineData("leads s0;at 1s kill s1;at 5s restart s1", "Unharmed.")]
     [InlineData("servers 2;at 1s heal", "Unharmed, but still without failure tolerance.")]
@@ -17,7 +16,7 @@ public sealed class GradeTests
     public void The_worst_runs_decide(string question, string headline) =>
         Assert.StartsWith(headline, new Grade(Tell(question)).Headline, StringComparison.Ordinal);
 
-    // Goal: a server that has left has not failed, and one that was wiped is not removed as a whole.
+    // A server that has left has not failed, and one that was wiped is not removed as a whole.
     [Theory]
     [InlineData("timing leave_on_terminate=true;leads s0;waiting s1 s2;at 1s stop s0", "s0 has left, but still counts")]
     [InlineData("leads s0;at 1s wipe s1;at 2s restart s1", "he old identity of s1")]

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Stories;
 /// <summary>Tests verdicts and summaries in the cases in which they are easily wrong.</summary>
 public sealed class HonestStoryTests
 {
-    // Goal: the wait for writes includes the time in which no server could be asked, and that without any caller.
     [Theory]
     [InlineData("")]
     [InlineData("requests none")]
@@ -17,7 +16,6 @@ public sealed class HonestStoryTests
         Assert.Equal($"The cluster survives in this run; writes stop for {RunStory.Round(story.Standstill)}.", Verdict(story));
     }
 
-    // Goal: writes stop as soon as the leader can commit none, whether or not a caller tries one then.
     [Theory]
     [InlineData("pause s0 30s", 1_000, 3_000)]
     [InlineData("pause s0 700ms", 600, 900)]
@@ -29,19 +27,17 @@ public sealed class HonestStoryTests
         Duration.Milliseconds(mostMs),
         Comparer<Duration>.Default);
 
-    // Goal: a write that is under way when the servers fail does not stop before they do.
     [Fact]
     public void Writes_do_not_stop_before_their_cause() => Assert.Equal(
         "s0, s1 and s2 crash. s0 stops leading because it is down. There is no leader. Writes stop.",
         Tell("leads s0\nrequests every 1ms\nfor 2s\nat 500ms crash all").Lines[0].Text);
 
-    // Goal: callers of a server that is cut off do not make the cluster look stopped.
     [Fact]
     public void Writes_go_on_while_a_minority_is_cut_off() => Assert.Equal(
         "The cluster survives in this run; writes do not stop.",
         Verdict(Tell("servers 5\nleads s0\nfor 40s\nat 1s isolate s3 s4")));
 
-    // Goal: what happens just after the end decides: an election is no loss, and a leader without a majority is one.
+    // What happens just after the end decides: an election is no loss, and a leader without a majority is one.
     [Theory]
     [InlineData("raftsim")]
     [InlineData("nomad")]
@@ -57,14 +53,13 @@ public sealed class HonestStoryTests
         Assert.Equal("The cluster is lost in this run: writes stop at 5s and do not resume.", Verdict(doomed));
     }
 
-    // Goal: a cluster that starts again without its data has not survived, and that is no bug.
+    // A cluster that starts again without its data has not survived, and that is no bug.
     [Theory]
     [InlineData("raftsim")]
     [InlineData("nomad")]
     public void Wiped_disks_lose_the_cluster(string product) => Assert.StartsWith("The cluster is lost in this run: ",
         Verdict(Tell($"product {product}\nfor 20s\nat 1s wipe all\nat 2s restart all")), StringComparison.Ordinal);
 
-    // Goal: the summary separates servers that recovered from those that were removed, and from trouble that goes unreported.
     [Theory]
     [InlineData("at 1s kill s2", "In this run, s2 is removed and stays away. The remaining servers are healthy by ")]
     [InlineData("at 1s pause s2 8s\nautopilot MinQuorum=3", "All servers are healthy again in this run, by ")]
@@ -76,7 +71,6 @@ public sealed class HonestStoryTests
     public void The_summary_says_how_the_run_ends(string lines, string summary) => Assert.StartsWith(
         summary, Assert.Single(new WhatIfAnswer([Tell($"leads s0\nfor 25s\n{lines}")]).Summary), StringComparison.Ordinal);
 
-    // Goal: every change of leader has its true reason.
     [Theory]
     [InlineData("at 1s kill s0", "because s0 is down.")]
     [InlineData("at 1s pause s0 9s", "because s0 is paused.")]
@@ -91,14 +85,13 @@ public sealed class HonestStoryTests
         TextOf(Tell($"leads s0\n{lines}{(lines.Contains("for ", StringComparison.Ordinal) ? "" : "\nfor 8s")}")),
         StringComparison.Ordinal);
 
-    // Goal: a story says when dead servers still look healthy, in their own names.
     [Fact]
     public void Dead_servers_of_Nomad_still_look_healthy() => Assert.Contains(
         "s2 and a.b-c are down, but still look healthy.",
         TextOf(Tell("product nomad\nservers s1 s2 s3 s4 a.b-c\nleads s1\nfor 20s\nat 1s kill s2 a.b-c")),
         StringComparison.Ordinal);
 
-    // Goal: runs have the same outcome only if the same things happen as often; the worst is the usual only at the same times.
+    // Runs have the same outcome only if the same things happen as often; the worst is the usual only at the same times.
     [Fact]
     public void The_same_outcome_means_the_same()
     {
@@ -114,7 +107,6 @@ public sealed class HonestStoryTests
         Assert.InRange(times.Latest - times.Earliest, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
     }
 
-    // Goal: the range of a line covers its event in all runs, also in those with another outcome.
     [Fact]
     public void A_range_covers_all_runs_with_the_event()
     {
@@ -125,7 +117,6 @@ public sealed class HonestStoryTests
         Assert.Equal((2, "1s to 9s"), (answer.UsualCount, times.ToString()));
     }
 
-    // Goal: a line that cannot be carried out is named, and added servers continue the names of the others.
     [Theory]
     [InlineData("at 1s kill all\nat 2s stop leader", "Not as expected: stop leader: but there is no leader.")]
     [InlineData("servers n-1.dc1 n-2.dc1 n-3.dc1\nat 1s add 2", "n-4.dc1 and n-5.dc1 join the cluster.")]
@@ -135,12 +126,10 @@ public sealed class HonestStoryTests
     public void Sentences_name_what_they_are_about(string lines, string sentence) =>
         Assert.Contains(sentence, TextOf(Tell($"for 9s\n{lines}")), StringComparison.Ordinal);
 
-    // Goal: among many short stops of writes, the one that never ends is not folded away.
     [Fact]
     public void The_last_stop_of_writes_is_shown() => Assert.NotNull(
         new StoryReader(Tell("product nomad\nleads s0\nfor 40s\nat 1s delay all 700ms\nat 29s crash all").ShortLines).OpenStop);
 
-    // Goal: a long story loses no action, and only the flapping of health is folded.
     [Fact]
     public void Only_flapping_is_left_out()
     {

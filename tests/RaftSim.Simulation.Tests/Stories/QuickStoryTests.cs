@@ -9,7 +9,7 @@ public sealed class QuickStoryTests
 {
     private const string Checker = "linearizability";
 
-    // Goal: the checkers have no effect on a run, and a cluster in which more may happen is simulated to the end.
+    // The checkers have no effect on a run, and a cluster in which more may happen is simulated to the end.
     [Theory]
     [InlineData("at 5s crash leader\nat 6s kill follower\nat 10s restart all\nexpect committed 100")]
     [InlineData("servers 6\nzones 3\nat 1s kill leader")]
@@ -26,7 +26,6 @@ public sealed class QuickStoryTests
         }
     }
 
-    // Goal: the rest at the end of a run is skipped, and expectations about that time are still judged.
     [Theory]
     [InlineData("servers 5\nat 10s stop any 2")]
     [InlineData("servers 5\nautopilot CleanupDeadServers=false\nat 10s stop any 2")]
@@ -40,7 +39,6 @@ public sealed class QuickStoryTests
         }
     }
 
-    // Goal: whatever happens to the servers, nothing of the story is lost in the time that a quick run skips.
     [Fact]
     public void A_quick_run_has_the_same_story_for_random_questions()
     {
@@ -62,7 +60,7 @@ public sealed class QuickStoryTests
         static void AssertSame(string question, int seed) => Compare(question, (ulong)seed);
     }
 
-    // Goal: where correct servers can break a rule, all checkers watch every run.
+    // Where correct servers can break a rule, all checkers watch every run.
     [Theory]
     [InlineData("at 1s WIPE follower")]
     [InlineData("at 1s rot follower")]

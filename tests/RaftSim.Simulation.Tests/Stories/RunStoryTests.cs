@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Stories;
 /// <summary>Tests that a story contains what an operator would have observed.</summary>
 public sealed class RunStoryTests
 {
-    // Goal: the story contains the faults, the reported health and the actions of autopilot, each at its time.
     [Fact]
     public void Two_servers_that_fail_are_reported_and_removed()
     {
@@ -22,7 +21,6 @@ public sealed class RunStoryTests
         Assert.Null(story.Result.Violation);
     }
 
-    // Goal: the story reports the time without a leader, and uses the names of the cluster.
     [Fact]
     public void A_lost_majority_leaves_no_leader()
     {
@@ -35,7 +33,6 @@ public sealed class RunStoryTests
         Assert.Null(story.HealthyFrom);
     }
 
-    // Goal: an action that autopilot refuses appears once, with its reason.
     [Fact]
     public void A_refusal_is_reported_once_with_its_reason()
     {
@@ -44,7 +41,6 @@ public sealed class RunStoryTests
         Assert.Equal(2, text.Split("Autopilot keeps s2: removing it would leave 2 voters, fewer than MinQuorum 3.").Length);
     }
 
-    // Goal: a failed expectation is part of the story and does not end it.
     [Fact]
     public void A_broken_expectation_does_not_end_the_story()
     {
@@ -54,7 +50,6 @@ public sealed class RunStoryTests
         Assert.True(story.Lines[^1].At >= Duration.Seconds(60));
     }
 
-    // Goal: recording a story changes nothing about the run.
     [Fact]
     public void A_story_does_not_change_the_run()
     {
@@ -66,7 +61,6 @@ public sealed class RunStoryTests
         Assert.StartsWith(told.ToString(), silent.ToString(), StringComparison.Ordinal);
     }
 
-    // Goal: the most frequent course counts as the usual one, and the run with the longest standstill as the worst.
     [Fact]
     public void The_most_common_outcome_and_the_worst_are_found()
     {

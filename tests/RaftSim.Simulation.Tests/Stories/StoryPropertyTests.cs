@@ -11,7 +11,6 @@ public sealed class StoryPropertyTests
     // A line covers the events of one second, and its time is rounded.
     private static readonly Duration _slack = Duration.Seconds(2);
 
-    // Goal: whatever is asked about either product, verdict and summary say what the stories say, in the servers' own names.
     [Theory]
     [InlineData("raftsim", 45, 20, 1_000)]
     [InlineData("nomad", 100, 25, 1_500)]

@@ -50,7 +50,7 @@ internal sealed class StoryReader
 
     /// <summary>Returns the first group of a pattern in a text; null if it does not match.</summary>
     public static string? Find(string text, string pattern) =>
-        Regex.Match(text, pattern, RegexOptions.None, TimeSpan.FromMinutes(1)) is { Success: true } match
+        Regex.Match(text, pattern) is { Success: true } match
             ? match.Groups[1].Value
             : null;
 

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Stories;
 /// <summary>Events become sentences and lines.</summary>
 public sealed class StoryTextTests
 {
-    // Goal: a verb agrees with its subject, and a list of names reads as one.
     [Theory]
     [InlineData("{who} stops", "s1", "s1 stops.")]
     [InlineData("{who} stops", "s1,s2", "s1 and s2 stop.")]
@@ -19,7 +18,6 @@ public sealed class StoryTextTests
     public void A_verb_agrees_with_the_number_of_servers(string form, string names, string sentence) =>
         Assert.Equal(sentence, StoryText.Sentence(form, names.Split(',', StringSplitOptions.RemoveEmptyEntries)));
 
-    // Goal: only whole words are names of servers.
     [Theory]
     [InlineData("s1 and s12 wait", "<1> and <12> wait")]
     [InlineData("link s0>s1 is slow", "link <0>><1> is slow")]
@@ -28,7 +26,6 @@ public sealed class StoryTextTests
     public void Names_take_the_place_of_numbers(string text, string renamed) =>
         Assert.Equal(renamed, StoryText.Rename(text, static server => $"<{server}>"));
 
-    // Goal: events within a second are one line, and repetitions are one line.
     [Fact]
     public void Repetitions_are_one_line()
     {

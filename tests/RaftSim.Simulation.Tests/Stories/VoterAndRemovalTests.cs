@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Stories;
 /// <summary>The words <c>any N voters</c> and <c>remove-dead</c>.</summary>
 public sealed class VoterAndRemovalTests
 {
-    // Goal: servers without a vote are never chosen, so the loss of two of three voters always stops the cluster.
+    // Servers without a vote are never chosen, so the loss of two of three voters always stops the cluster.
     [Theory]
     [InlineData("kill")]
     [InlineData("crash")]
@@ -16,7 +16,6 @@ public sealed class VoterAndRemovalTests
         Assert.All((ulong[])[1, 2, 3], seed => Assert.Empty(question.TellUnless(null, seed).Broken));
     }
 
-    // Goal: all members that are down are removed, and the smaller cluster survives one more failure.
     [Fact]
     public void The_operator_removes_every_dead_server()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Timing;
 /// <summary>Tests the text of limits on times, and when they are met.</summary>
 public sealed class RequirementTests
 {
-    // Goal: the text of a requirement can be parsed back into the same requirement.
     [Theory]
     [InlineData("commands p99 <= 200ms")]
     [InlineData("commands p1 <= 1ns")]
@@ -17,7 +16,6 @@ public sealed class RequirementTests
         Assert.Equal(text, read.ToString());
     }
 
-    // Goal: invalid text is refused with the rule that it breaks.
     [Theory]
     [InlineData("", "must be")]
     [InlineData("commands", "must be")]
@@ -36,8 +34,6 @@ public sealed class RequirementTests
         Assert.Contains(rule, error, StringComparison.Ordinal);
     }
 
-    // Goal: a time equal to the limit is allowed, and a longer one is reported with its value. If nothing was measured,
-    // a limit on commands or failovers is not met.
     [Fact]
     public void A_breach_reports_the_measured_value()
     {

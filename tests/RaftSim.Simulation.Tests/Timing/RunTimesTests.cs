@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Timing;
 /// <summary>Tests the times that a run measures against the steps of a script.</summary>
 public sealed class RunTimesTests
 {
-    // Goal: the time of a command lasts from the request to the reply, as in the world's own records.
     [Fact]
     public void Command_latency_runs_from_request_to_answer()
     {
@@ -31,8 +30,6 @@ public sealed class RunTimesTests
         Assert.Equal(0, world.Result.Times.Failovers.Count);
     }
 
-    // Goal: a failover lasts from the moment when the leader crashes or is cut off to the first commit of the next one.
-    // The election of the first leader is not a failover.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -65,7 +62,6 @@ public sealed class RunTimesTests
         }
     }
 
-    // Goal: a standstill is the time without a majority while callers wait. If no caller waits, there is no standstill.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -93,7 +89,6 @@ public sealed class RunTimesTests
         Assert.Equal(isAsked ? world.Now - askedAt : Duration.Zero, world.Result.Times.Standstill);
     }
 
-    // Goal: a script can set limits on times. If one is exceeded, the run fails and names it.
     [Theory]
     [InlineData("require failovers max <= 30s\nrequire commands p50 <= 1s", null)]
     [InlineData("require failovers max <= 1ms", "failovers max <= 1ms is required, but the result was ")]

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Timing;
 /// <summary>Tests percentiles from buckets against those of a sorted list.</summary>
 public sealed class SpansTests
 {
-    // Goal: over nine powers of ten, a percentile is never too low and at most 1/64 too high, and the maximum is exact.
     [Fact]
     public void Percentiles_are_within_a_64th_of_those_of_the_sorted_list()
     {
@@ -32,7 +31,6 @@ public sealed class SpansTests
         }
     }
 
-    // Goal: combining two sets of times gives the same result as adding all times to one set.
     [Fact]
     public void Merging_equals_adding_each_value()
     {
@@ -45,7 +43,6 @@ public sealed class SpansTests
         Assert.All(Enumerable.Range(1, 100), percent => Assert.Equal(together.Percentile(percent), few.Percentile(percent)));
     }
 
-    // Goal: an empty set has zero for every value, and invalid arguments are refused with their names.
     [Fact]
     public void Empty_and_invalid_input_is_handled()
     {

@@ -18,7 +18,6 @@ public sealed class AddressTests
         },
     };
 
-    // Goal: a server that moves gets a list with all current addresses. The others keep their old lists until they are updated.
     [Fact]
     public void Only_a_server_that_moves_has_the_new_list()
     {
@@ -37,7 +36,6 @@ public sealed class AddressTests
         Assert.Equal(1, world.Faults[FaultKind.NewAddress]);
     }
 
-    // Goal: after two servers swap addresses, each runs at the other's address with its own data.
     [Fact]
     public void Servers_that_swap_addresses_keep_their_data()
     {
@@ -53,7 +51,7 @@ public sealed class AddressTests
         Assert.Throws<ArgumentException>(() => world.SwapAddresses(2, 2));
     }
 
-    // Goal: the others recognize a server at a new address by its log. A server that moves without a log has no vote,
+    // The others recognize a server at a new address by its log. A server that moves without a log has no vote,
     // so the faults must not move it if that costs the majority. Here it would be the second loss among three servers,
     // after a wiped disk.
     [Theory]
@@ -78,8 +76,6 @@ public sealed class AddressTests
         Assert.Equal(hasLog, world.RunUntil(() => world.Leader is not null, Duration.Seconds(60)));
     }
 
-    // Goal: if a server stays down and another one has taken its address, the other moved servers count as alive, and
-    // the configuration soon has their new addresses.
     [Fact]
     public void A_server_that_stays_away_does_not_keep_the_others_from_their_new_addresses()
     {
@@ -106,7 +102,6 @@ public sealed class AddressTests
         world.Await(() => world.Standing(4) == Suffrage.Voter, "the last server with a vote at its new address");
     }
 
-    // Goal: a leader is elected even if all servers move again while only half of them know the addresses from the previous move.
     [Fact]
     public void Servers_that_move_again_before_all_know_their_last_addresses_elect_a_leader()
     {
@@ -133,7 +128,7 @@ public sealed class AddressTests
         bool KnowsOwnAddress(int server) => IsAtAddress(world, server, server);
     }
 
-    // Goal: a leader is elected if all servers move while only the former leader has stored its own removal. It refuses its vote
+    // A leader is elected if all servers move while only the former leader has stored its own removal. It refuses its vote
     // to the shorter log, so the other server must accept it as a candidate at its new address.
     [Fact]
     public void Servers_that_move_while_the_leader_removes_itself_elect_a_leader()
@@ -153,7 +148,6 @@ public sealed class AddressTests
         world.Await(() => world.Leader == next && IsAtAddress(world, next, next), "the other server as the leader");
     }
 
-    // Goal: a server that has stored its own removal gets the vote of one that has missed its move to a new address.
     [Fact]
     public void A_server_that_missed_a_move_votes_for_the_leader_that_removes_itself()
     {
@@ -175,7 +169,6 @@ public sealed class AddressTests
         world.AwaitLeaderOtherThan(leader);
     }
 
-    // Goal: a server that quickly returns to an earlier address is not reported as a copy of itself.
     [Fact]
     public void A_server_that_returns_to_an_earlier_address_is_not_a_copy()
     {
@@ -201,7 +194,6 @@ public sealed class AddressTests
         Assert.False(isReported);
     }
 
-    // Goal: messages to an abandoned address reach no server until another one moves there.
     [Fact]
     public void A_message_to_an_old_address_reaches_the_server_that_is_there_now()
     {
@@ -230,7 +222,6 @@ public sealed class AddressTests
         Assert.All(receivers, to => Assert.Equal(2, to));
     }
 
-    // Goal: if a server leaves its address, messages in flight to it are lost, but the messages that it has sent arrive.
     [Fact]
     public void A_message_in_flight_to_a_server_that_moves_is_lost()
     {
@@ -251,8 +242,8 @@ public sealed class AddressTests
         Assert.Equal([1], senders);
     }
 
-    // Goal: the fault moves one server, several or all of them, to new addresses and to each other's addresses.
     [Fact]
+    [Extended]
     public void The_fault_moves_one_server_or_several_or_all()
     {
         SortedSet<int> counts = [];

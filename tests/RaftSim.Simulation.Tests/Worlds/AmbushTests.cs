@@ -3,12 +3,12 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests ambushes, which combine two faults.</summary>
 public sealed class AmbushTests
 {
-    // Goal: each occasion for an ambush occurs and is used in some world.
     [Theory]
     [InlineData(SimState.StruckWhenPromoted)]
     [InlineData(SimState.StruckWhenAddedAgain)]
     [InlineData(SimState.CrashBeforeFirstSync)]
     [InlineData(SimState.LateAnswersAfterElection)]
+    [Extended]
     public void Every_ambush_occasion_occurs_in_some_world(SimState struck)
     {
         bool isStruck = false;

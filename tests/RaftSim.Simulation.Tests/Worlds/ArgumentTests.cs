@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that invalid arguments are refused at once, with the name, the value and the rule.</summary>
 public sealed class ArgumentTests
 {
-    // Goal: the duration of a run must be positive and not too long. The same holds for every other time span that a world gets.
     [Fact]
     public void Invalid_durations_are_refused()
     {
@@ -19,7 +18,6 @@ public sealed class ArgumentTests
         Assert.Equal("span", Refused(() => world.Pause(0, Duration.Seconds(-1))));
     }
 
-    // Goal: an unknown server number is refused with the range of valid ones.
     [Fact]
     public void Invalid_server_numbers_are_refused()
     {
@@ -45,8 +43,6 @@ public sealed class ArgumentTests
         Assert.Equal(0, world.Faults[FaultKind.Crash] + world.Faults[FaultKind.Partition] + world.Faults[FaultKind.Wipe]);
     }
 
-    // Goal: chances must be given in thousandths, time spans must not be negative, and a maximum must not be less than
-    // its minimum.
     [Fact]
     public void Invalid_options_are_refused()
     {
@@ -67,7 +63,6 @@ public sealed class ArgumentTests
         Assert.Equal("zones", Refused(() => SimWorld.Swarm(1, zones: -1)));
     }
 
-    // Goal: a workload with invalid settings is refused, too.
     [Fact]
     public void An_invalid_workload_is_refused()
     {

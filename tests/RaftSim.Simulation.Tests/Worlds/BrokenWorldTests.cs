@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -11,8 +10,6 @@ public sealed class BrokenWorldTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
 
-    // Goal: a state machine that is not deterministic is detected. The result names the server, the defect, the time
-    // and the replay command.
     [Fact]
     public void A_state_machine_that_is_not_deterministic_ends_the_run()
     {
@@ -37,17 +34,15 @@ public sealed class BrokenWorldTests
         Assert.Same(result, failure.Result);
     }
 
-    // Goal: an exception in a state machine counts as a defect. It ends the run and is reported with the seed.
     [Fact]
     public void A_state_machine_that_throws_ends_the_run()
     {
-        SimWorld world = new(seed: 602, servers: 3, new SimOptions { StateMachine = () => new ThrowingMachine() });
+        SimWorld world = new(seed: 602, servers: 3, new SimOptions { StateMachine = Throwing });
         Violation violation = Assert.IsType<Violation>(world.Run(Span).Violation);
         Assert.Equal("no-exceptions", violation.Checker);
         Assert.Contains("out of ink", violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: a user's checker ends the run at the moment when it reports a violation, and the result names it.
     [Fact]
     public void A_checker_of_the_user_ends_the_run_and_is_reported()
     {
@@ -58,7 +53,7 @@ public sealed class BrokenWorldTests
         Assert.Equal(10, result.Answered);
     }
 
-    // Goal: if a checker itself throws an exception, the result names the checker and blames no server. This holds
+    // If a checker itself throws an exception, the result names the checker and blames no server. This holds
     // wherever it was called: during a step of a server or its state machine, or between steps.
     [Theory]
     [InlineData("answer")]
@@ -73,7 +68,7 @@ public sealed class BrokenWorldTests
         Assert.Contains($"divided by zero at an {at}", violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: random disk failures end together with all other faults. Here the disks fail often and stall. Each world
+    // Random disk failures end together with all other faults. Here the disks fail often and stall. Each world
     // recovers at the end of its run, which it could not do if the failures continued.
     [Fact]
     public void Random_failures_end_with_all_other_faults()
@@ -87,7 +82,7 @@ public sealed class BrokenWorldTests
         }
     }
 
-    // Goal: a leader that treats live servers as dead is detected, even if nothing else is wrong. Here all servers vote
+    // A leader that treats live servers as dead is detected, even if nothing else is wrong. Here all servers vote
     // and are up to date, but count as dead after a nanosecond of silence.
     [Fact]
     public void A_leader_that_treats_live_servers_as_dead_is_detected()
@@ -105,7 +100,6 @@ public sealed class BrokenWorldTests
         Assert.Contains("does not consider every server alive", violation.Explanation, StringComparison.Ordinal);
     }
 
-    // Goal: the same violation ends a script with an exception, and the world cannot continue afterwards.
     [Fact]
     public void A_script_ends_with_the_violation_and_goes_no_further()
     {
@@ -121,7 +115,6 @@ public sealed class BrokenWorldTests
         Assert.Equal(stopped, world.Now);
     }
 
-    // Goal: a world that cannot recover fails its liveness check, which reports the state of every server.
     [Fact]
     public void A_world_that_does_not_recover_is_reported_with_the_state_of_every_server()
     {
@@ -134,7 +127,6 @@ public sealed class BrokenWorldTests
         Assert.Contains("s2 Follower term 0", failure.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a server is detected if its settings or its cluster time differ from those of other servers with the same log.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -161,7 +153,7 @@ public sealed class BrokenWorldTests
         Assert.Equal("same-state", failure.Result!.Violation!.Checker);
     }
 
-    // Goal: the result has a replay command only if the command would repeat the run, which must depend on nothing but the seed.
+    // The result has a replay command only if the command would repeat the run, which must depend on nothing but the seed.
     [Fact]
     public void The_replay_command_is_given_where_it_repeats_the_run()
     {
@@ -180,11 +172,8 @@ public sealed class BrokenWorldTests
         Assert.Equal(Own, SimWorld.Swarm(607, 3).WithFaults(FaultPlan.None).Run(Duration.Seconds(2)).ReplayCommand);
     }
 
-    private sealed class ThrowingMachine : IStateMachine
-    {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            throw new InvalidOperationException("out of ink");
-    }
+    private static StubStateMachine Throwing() =>
+        new() { OnApply = static (_, _) => throw new InvalidOperationException("out of ink") };
 
     private sealed class Impatient(int enough) : IChecker
     {

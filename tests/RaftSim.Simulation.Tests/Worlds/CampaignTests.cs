@@ -3,7 +3,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the combined results of many worlds.</summary>
 public sealed class CampaignTests
 {
-    // Goal: user-defined states are counted over all worlds, and a state that no world has reached is named.
     [Fact]
     public void Custom_states_can_be_required_of_a_campaign()
     {
@@ -24,7 +23,7 @@ public sealed class CampaignTests
         Assert.Null(campaign.Failure);
     }
 
-    // Goal: a checker counts only in worlds in which it had something to check. Without a second leader there is
+    // A checker counts only in worlds in which it had something to check. Without a second leader there is
     // nothing to compare the first one with, and without a lease there is no promise.
     [Fact]
     public void Worlds_in_which_a_checker_judged_are_counted()
@@ -49,7 +48,7 @@ public sealed class CampaignTests
         Assert.False(campaign.Judged.ContainsKey("registry"));
     }
 
-    // Goal: after the faults, most worlds of a swarm stay quiet for long enough to check whether a majority makes
+    // After the faults, most worlds of a swarm stay quiet for long enough to check whether a majority makes
     // progress. The faults themselves last only five seconds, which is too short for that.
     [Fact]
     public void Liveness_under_faults_is_checked_in_the_quiet_period_after_them()
@@ -64,7 +63,6 @@ public sealed class CampaignTests
         Assert.InRange(campaign.Judged["all-follow"], 4UL, 10UL);
     }
 
-    // Goal: the order of the results does not matter, and of several failures the one with the smallest seed is kept.
     [Fact]
     public void The_order_of_results_makes_no_difference()
     {

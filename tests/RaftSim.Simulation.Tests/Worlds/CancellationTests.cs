@@ -3,7 +3,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that a run can be cancelled.</summary>
 public sealed class CancellationTests
 {
-    // Goal: a cancelled world stops between two events and loses none of them, so it can continue as if it had not been stopped.
     [Fact]
     public void A_world_that_was_cancelled_can_continue()
     {
@@ -22,7 +21,6 @@ public sealed class CancellationTests
         Assert.Equal(other.Result.TraceHash, world.Result.TraceHash);
     }
 
-    // Goal: a complete run can be cancelled, too, whatever it is doing.
     [Fact]
     public void A_run_that_is_cancelled_ends()
     {

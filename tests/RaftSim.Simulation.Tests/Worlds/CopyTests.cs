@@ -7,7 +7,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests copies of data folders that run alongside their originals.</summary>
 public sealed class CopyTests
 {
-    // Goal: a copy is an additional server with the id, disk and log of its original. The size of the cluster does not change.
     [Fact]
     public void A_copy_runs_beside_its_original()
     {
@@ -26,7 +25,6 @@ public sealed class CopyTests
         Assert.Equal(1, world.Faults[FaultKind.CopiedDisk]);
     }
 
-    // Goal: a copy lists its own address in addition to its original's or in place of it, and no other list changes.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -42,7 +40,7 @@ public sealed class CopyTests
         Assert.All(world.Servers, server => Assert.Equal(before, server.Options.Peers));
     }
 
-    // Goal: a server that has never received a log does not vote for a copy, although it has no configuration to compare it with.
+    // A server that has never received a log does not vote for a copy, although it has no configuration to compare it with.
     [Fact]
     public void A_server_without_a_log_votes_for_no_copy()
     {
@@ -62,7 +60,6 @@ public sealed class CopyTests
         world.AwaitLeader();
     }
 
-    // Goal: a server that has stored its own removal may still campaign, but its copy may not.
     [Fact]
     public void A_copy_of_a_server_that_is_being_removed_does_not_campaign()
     {
@@ -76,7 +73,7 @@ public sealed class CopyTests
         Assert.False(world.RunUntil(() => world.Status(copy).Role == RaftRole.PreCandidate, Duration.Seconds(20)));
     }
 
-    // Goal: a report from one process never counts for another one that is added under the same id, because only
+    // A report from one process never counts for another one that is added under the same id, because only
     // members are asked for reports.
     [Fact]
     public void Only_members_are_asked_for_their_stats()
@@ -99,7 +96,6 @@ public sealed class CopyTests
         Assert.Equal(0, asked);
     }
 
-    // Goal: a copy can be restarted unless it has been removed for good. When the faults end, all copies are removed.
     [Fact]
     public void A_copy_that_was_shut_down_never_returns()
     {
@@ -119,8 +115,6 @@ public sealed class CopyTests
         Assert.Throws<ArgumentOutOfRangeException>(() => world.CopyDisk(first));
     }
 
-    // Goal: a copied disk contains all synced data, and any of the rest that a crash could have left. Neither disk
-    // changes the other.
     [Fact]
     public void A_copied_disk_has_what_a_crash_could_leave()
     {

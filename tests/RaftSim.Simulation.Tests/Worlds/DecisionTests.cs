@@ -5,7 +5,6 @@ public sealed class DecisionTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
 
-    // Goal: recording decisions does not change the run, and a run with all recorded decisions is the same run again.
     [Theory]
     [InlineData(701)]
     [InlineData(702)]
@@ -19,7 +18,6 @@ public sealed class DecisionTests
         Assert.Equal(plain.TraceHash, again.TraceHash);
     }
 
-    // Goal: a kind of fault that is requested by name is tried again until it strikes, and this also gives the same run again.
     [Fact]
     public void Strikes_of_named_kinds_stay_where_they_were()
     {
@@ -30,7 +28,7 @@ public sealed class DecisionTests
         Assert.Equal(result.TraceHash, again.TraceHash);
     }
 
-    // Goal: if one decision of any kind is left out, all the others still happen at the same time. Their effects may
+    // If one decision of any kind is left out, all the others still happen at the same time. Their effects may
     // differ, because the run has changed: a request may go to another server, for example.
     [Theory]
     [InlineData(DecisionKind.Strike)]
@@ -55,7 +53,6 @@ public sealed class DecisionTests
             others.Where(entry => entry.Decision.Kind == DecisionKind.Strike).Select(When));
     }
 
-    // Goal: the recorded parts of an ambush have the same effect as the whole ambush.
     [Theory]
     [InlineData(711)]
     [InlineData(712)]
@@ -72,7 +69,6 @@ public sealed class DecisionTests
         Assert.Equal(before.TraceHash, after.TraceHash);
     }
 
-    // Goal: without any decisions, a world has no faults and no requests, and it must still work.
     [Fact]
     public void Without_any_decision_a_world_is_calm()
     {
@@ -83,7 +79,6 @@ public sealed class DecisionTests
             kind => Assert.Equal(0, result.Faults[kind]));
     }
 
-    // Goal: the effect of a decision is described in words, together with its later consequences.
     [Fact]
     public void A_decision_is_described_with_its_effects()
     {
@@ -96,7 +91,6 @@ public sealed class DecisionTests
         Assert.Matches(@"^s\d receives request \d+: ", request.Words);
     }
 
-    // Goal: the text of a decision can be parsed back into the same decision, and any other text is rejected.
     [Theory]
     [InlineData("strike crash 3 at 2.5s")]
     [InlineData("blow 1 24 s2 at 3.5s")]

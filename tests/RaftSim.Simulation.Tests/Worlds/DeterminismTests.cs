@@ -8,7 +8,6 @@ public sealed class DeterminismTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
 
-    // Goal: two runs of the same seed in one process are identical, including faults, disks and clocks.
     [Theory]
     [InlineData(501)]
     [InlineData(502)]
@@ -22,7 +21,6 @@ public sealed class DeterminismTests
         Assert.Equal(first.ToString(), second.ToString());
     }
 
-    // Goal: writing a trace does not change the run, and the text is the same each time.
     [Theory]
     [InlineData(511)]
     [InlineData(512)]
@@ -36,7 +34,7 @@ public sealed class DeterminismTests
         Assert.Contains(" ClusterFormed: ", text, StringComparison.Ordinal);
     }
 
-    // Goal: checkers only observe, so an additional one does not change the run.
+    // Checkers only observe, so an additional one does not change the run.
     [Theory]
     [InlineData(521)]
     [InlineData(522)]
@@ -49,7 +47,6 @@ public sealed class DeterminismTests
         Assert.True(checker.Seen > 100, $"{checker.Seen} calls show little");
     }
 
-    // Goal: a script is as repeatable as a run, and each of its commands matters: leaving one out gives a different run.
     [Fact]
     public void The_same_script_gives_the_same_run()
     {
@@ -71,7 +68,6 @@ public sealed class DeterminismTests
         Assert.NotEqual(Play(true), Play(false));
     }
 
-    // Goal: different seeds give different runs.
     [Fact]
     public void Different_seeds_give_different_runs()
     {
@@ -84,7 +80,7 @@ public sealed class DeterminismTests
         Assert.Equal(hashes.Count, hashes.Distinct().Count());
     }
 
-    // Goal: a world can only be run to its end once, because a second run would not be the run of its seed.
+    // A world can only be run to its end once, because a second run would not be the run of its seed.
     [Fact]
     public void Run_can_be_called_only_once_on_a_world()
     {

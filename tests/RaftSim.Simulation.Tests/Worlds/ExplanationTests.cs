@@ -6,8 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the explanations of autopilot.</summary>
 public sealed class ExplanationTests
 {
-    // Goal: any server can be asked for the explanation. The leader's answer mentions a dead server before its removal,
-    // and the events afterwards.
     [Fact]
     public void The_leader_explains_a_removal_before_and_after_it()
     {
@@ -39,7 +37,6 @@ public sealed class ExplanationTests
         Assert.All(gone.Events, one => Assert.True(one.Time >= calm.FirstStateTime && one.Time <= gone.Time));
     }
 
-    // Goal: if reconciliation is disabled, a leader still checks health but removes no server, and its explanation says so.
     [Fact]
     public void A_leader_with_reconciliation_off_reports_that()
     {
@@ -55,8 +52,6 @@ public sealed class ExplanationTests
         Assert.Equal("reconciliation is off", why.Problem);
     }
 
-    // Goal: a leader's events end with its leadership. The next leader reports only its own events, and so does the
-    // first one when it leads again.
     [Fact]
     public void Events_are_forgotten_with_the_leadership()
     {
@@ -80,7 +75,6 @@ public sealed class ExplanationTests
         }
     }
 
-    // Goal: if a server falls behind because its disk is full, the explanation names that cause.
     [Fact]
     public void A_full_disk_is_named_as_the_cause()
     {
@@ -101,7 +95,6 @@ public sealed class ExplanationTests
             server.HealthReason.EndsWith("; its disk is full", StringComparison.Ordinal);
     }
 
-    // Goal: only the leader can explain. Without one, the error names the silent voters, which are the cause.
     [Fact]
     public void Without_a_leader_there_is_no_explanation()
     {

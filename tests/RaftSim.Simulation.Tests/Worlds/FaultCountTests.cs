@@ -14,10 +14,9 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     /// <summary>Every kind of fault.</summary>
     public static TheoryData<FaultKind> Kinds => [.. FaultCounts.Kinds];
 
-    // Goal: a run in which a kind of fault has struck differs from the run without it. If the fault has not struck,
-    // both runs are the same.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Extended]
     public void A_fault_that_has_fired_has_changed_the_run(FaultKind kind)
     {
         int fired = 0;
@@ -37,7 +36,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
         Assert.True(fired > 0 || kind is FaultKind.ZoneLoss or FaultKind.ZoneCut or FaultKind.UpgradeTransfer);
     }
 
-    // Goal: copies of messages that faults create are counted separately, so the number of delivered messages never
+    // Copies of messages that faults create are counted separately, so the number of delivered messages never
     // exceeds the number of sent ones.
     [Fact]
     public void Duplicates_of_messages_are_counted_separately()
@@ -53,7 +52,6 @@ public sealed class FaultCountTests(ITestOutputHelper output)
             StringComparison.Ordinal);
     }
 
-    // Goal: an action of a script counts as a fault only if it has an effect.
     [Theory]
     [InlineData(FaultKind.SlowDisk, "slow-disk s0 100")]
     [InlineData(FaultKind.OneWay, "block s0 s1")]
@@ -73,7 +71,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
         Assert.Equal(1, SimScenario.Parse(script).Run().RequireSuccess().Faults[kind]);
     }
 
-    // Goal: a full disk counts as a fault only once it refuses an operation. Before that, it has had no effect.
+    // A full disk counts as a fault only once it refuses an operation. Before that, it has had no effect.
     [Fact]
     public void A_full_disk_counts_when_it_refuses_something()
     {
@@ -91,7 +89,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
         Assert.Equal(1, world.Faults[FaultKind.FullDisk]);
     }
 
-    // Goal: a fault without a target, because all servers are down, is not counted. The run fails, because the fault
+    // A fault without a target, because all servers are down, is not counted. The run fails, because the fault
     // was requested.
     [Theory]
     [InlineData(FaultKind.PowerLoss)]

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the faults that scripts can cause on disks, links and single messages.</summary>
 public sealed class FaultVerbTests
 {
-    // Goal: a leader with a stalled disk is replaced, although it could still send heartbeats (hashicorp/raft #503).
+    // A leader with a stalled disk is replaced, although it could still send heartbeats (hashicorp/raft #503).
     // The documentation uses this example.
     [Fact]
     public void A_leader_with_a_stalled_disk_steps_down()
@@ -20,7 +20,6 @@ public sealed class FaultVerbTests
         Assert.Equal(1, world.Faults[FaultKind.StalledDisk]);
     }
 
-    // Goal: a rule drops exactly the intended message. A rule that drops nothing does not change the run.
     [Fact]
     public void A_rule_drops_the_message_that_it_matches()
     {
@@ -56,7 +55,6 @@ public sealed class FaultVerbTests
         }
     }
 
-    // Goal: a rule delays messages for the given time, and ends together with all faults.
     [Fact]
     public void A_rule_delays_messages_until_the_faults_end()
     {
@@ -71,7 +69,6 @@ public sealed class FaultVerbTests
         Assert.Throws<ArgumentOutOfRangeException>(() => Verdict.Delay(new Duration(-1)));
     }
 
-    // Goal: invalid arguments are refused, and have no effect.
     [Fact]
     public void Invalid_arguments_are_refused()
     {
@@ -87,7 +84,6 @@ public sealed class FaultVerbTests
         Assert.All(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, world.Faults[kind]));
     }
 
-    // Goal: a server that is about to stop when the faults end is started again, and one that is asked to stop later is not.
     [Fact]
     public void After_the_faults_only_a_new_request_stops_a_server()
     {

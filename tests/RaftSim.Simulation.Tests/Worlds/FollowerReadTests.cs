@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests linearizable queries that a follower answers from its own state machine.</summary>
 public sealed class FollowerReadTests
 {
-    // Goal: the follower's own state machine answers, with the latest write. Queries that come together share a request.
     [Fact]
     public void Queries_run_on_the_follower_and_share_a_read_index()
     {
@@ -19,7 +18,6 @@ public sealed class FollowerReadTests
         Assert.InRange(traffic.Requests, 1, 2);
     }
 
-    // Goal: a read index that is on its way does not serve a query that came after it was requested.
     [Fact]
     public void A_later_query_gets_its_own_read_index()
     {
@@ -32,7 +30,6 @@ public sealed class FollowerReadTests
         Assert.Equal(2, traffic.Replies);
     }
 
-    // Goal: a follower that has missed writes answers only when it has them.
     [Fact]
     public void A_follower_catches_up_before_it_answers()
     {
@@ -45,7 +42,6 @@ public sealed class FollowerReadTests
         Assert.Equal([follower], traffic.Answerers);
     }
 
-    // Goal: a follower that gets the read index, but never the entries, fails the query for that reason.
     [Fact]
     public void A_follower_that_stays_behind_says_so()
     {
@@ -62,7 +58,6 @@ public sealed class FollowerReadTests
         Assert.Empty(traffic.Answerers);
     }
 
-    // Goal: if the leader is lost before it gives a read index, the query gets one from the next leader.
     [Fact]
     public void A_query_survives_the_loss_of_the_leader()
     {
@@ -75,7 +70,7 @@ public sealed class FollowerReadTests
         Assert.Equal([follower], traffic.Answerers);
     }
 
-    // Goal: among three voters the request itself confirms the leader, which answers at once. Among five, it must ask others.
+    // Among three voters the request itself confirms the leader, which answers at once. Among five, it must ask others.
     [Theory]
     [InlineData(3, 1)]
     [InlineData(5, 0)]

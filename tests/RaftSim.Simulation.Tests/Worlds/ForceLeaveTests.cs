@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that force-leave spares live servers.</summary>
 public sealed class ForceLeaveTests
 {
-    // Goal: a request waits through an election, and its server wins. A distant server has not answered that leader yet, but
+    // A request waits through an election, and its server wins. A distant server has not answered that leader yet, but
     // was not silent for an election timeout either, so it stays.
     [Fact]
     public void A_new_leader_waits_for_the_answer_of_a_distant_server()
@@ -23,7 +23,6 @@ public sealed class ForceLeaveTests
         Assert.Equal(5, world.Members());
     }
 
-    // Goal: if the request runs out of time before a stopped server counts as failed, the refusal does not call it alive.
     [Fact]
     public void A_silent_server_is_not_called_alive()
     {

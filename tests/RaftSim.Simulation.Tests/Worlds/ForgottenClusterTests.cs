@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>A server that lost what it had not synced, its cluster included, and was removed meanwhile.</summary>
 public sealed class ForgottenClusterTests
 {
-    // Goal: a server that answered once, forgot the cluster in a crash and was removed is added again. It must be able to answer
+    // A server that answered once, forgot the cluster in a crash and was removed is added again. It must be able to answer
     // the leader that asks whether it answers.
     [Fact]
     public void A_server_that_forgot_the_cluster_is_added_again()

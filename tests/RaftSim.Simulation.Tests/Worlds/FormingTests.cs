@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests how the first cluster forms: docs/decisions/0002-forming-a-cluster.md.</summary>
 public sealed class FormingTests
 {
-    // Goal: the server that writes the first configuration becomes leader at once, because no other leader could exist
+    // The server that writes the first configuration becomes leader at once, because no other leader could exist
     // for which it would have to wait.
     [Fact]
     public void A_new_cluster_has_a_leader_within_an_election_timeout()
@@ -17,7 +17,7 @@ public sealed class FormingTests
         Assert.NotNull(world.Leader);
     }
 
-    // Goal: with leases, every server promises at its start not to vote for a while. This also holds for a new cluster,
+    // With leases, every server promises at its start not to vote for a while. This also holds for a new cluster,
     // which still gets a leader.
     [Fact]
     public void A_new_cluster_with_leases_gets_its_leader_later()
@@ -28,7 +28,7 @@ public sealed class FormingTests
         Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
     }
 
-    // Goal: each pair of servers needs at most one announcement and one reply in each direction. More messages would
+    // Each pair of servers needs at most one announcement and one reply in each direction. More messages would
     // flood a cluster with hundreds of servers. This once happened, because each server wrote to all others whenever it
     // met a new one.
     [Fact]
@@ -41,7 +41,7 @@ public sealed class FormingTests
         Assert.InRange(world.Network.Sent, 2 * pairs, (4 * pairs) + (20 * servers));
     }
 
-    // Goal: a cluster forms even if announcements are lost. A server writes again to those that it has not met, and
+    // A cluster forms even if announcements are lost. A server writes again to those that it has not met, and
     // answers every announcement.
     [Theory]
     [InlineData(1)]
@@ -53,7 +53,6 @@ public sealed class FormingTests
         Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(60)));
     }
 
-    // Goal: a server that follows a leader helps to form no second cluster, even if no entry has reached it yet.
     [Fact]
     public void Followers_without_a_log_form_no_second_cluster()
     {
@@ -71,7 +70,7 @@ public sealed class FormingTests
         world.Await(() => world.Voters() == "0 1 2 3 4 5 6", "votes for all again");
     }
 
-    // Goal: faults leave a log on one server of each list. Otherwise these servers would treat their start as the first one.
+    // Faults leave a log on one server of each list. Otherwise these servers would treat their start as the first one.
     [Fact]
     public void Faults_do_not_empty_all_servers_of_a_list()
     {

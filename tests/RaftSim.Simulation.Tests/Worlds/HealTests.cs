@@ -8,11 +8,11 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class HealTests
 {
-    // Goal: the scheduled end of an older cut does not end a newer one, and the trace matches the state of the network.
     [Theory]
     [InlineData(FaultKind.CutLink)]
     [InlineData(FaultKind.FlappingLink)]
     [InlineData(FaultKind.OneWay)]
+    [Extended]
     public void An_older_cut_does_not_end_a_newer_one(FaultKind kind)
     {
         int cuts = 0;

@@ -6,8 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests servers that are upgraded in place, one after another.</summary>
 public sealed class InPlaceUpgradeTests
 {
-    // Goal: a server reboots for longer than the failure timeout and is removed. The running servers still keep their
-    // votes, and in the end all three servers vote.
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, false)]
@@ -35,7 +33,7 @@ public sealed class InPlaceUpgradeTests
         Assert.Equal(3, Voters(world));
     }
 
-    // Goal: of four voters, one reboots for so long that it is removed. It votes again when it is back with its new version,
+    // Of four voters, one reboots for so long that it is removed. It votes again when it is back with its new version,
     // although the others still have the old one. A rolling upgrade waits for that.
     [Fact]
     public void A_long_reboot_of_one_of_four_ends_with_four_voters()
@@ -50,7 +48,6 @@ public sealed class InPlaceUpgradeTests
         world.Await(() => world.Leader is not null && Voters(world) == 4, "four voters again");
     }
 
-    // Goal: a read replica votes until autopilot demotes it. During an upgrade, this does not cost any other server its vote.
     [Fact]
     public void A_read_replica_that_voted_at_first_is_not_missed_twice()
     {
@@ -70,8 +67,6 @@ public sealed class InPlaceUpgradeTests
         }
     }
 
-    // Goal: one of four voters is upgraded, and an operator permanently removes two of the others. The last old server
-    // keeps its vote.
     [Fact]
     public void Removals_in_an_upgrade_leave_the_remaining_old_server_its_vote()
     {
@@ -96,7 +91,7 @@ public sealed class InPlaceUpgradeTests
         }
     }
 
-    // Goal: during the upgrade of four voters, one is removed because it reboots for too long, and an older one leaves for a
+    // During the upgrade of four voters, one is removed because it reboots for too long, and an older one leaves for a
     // moment. When both are back, two newer servers do not replace the others: only one of the four has left.
     [Fact]
     public void A_leave_in_an_upgrade_counts_once()
@@ -126,8 +121,8 @@ public sealed class InPlaceUpgradeTests
         }
     }
 
-    // Goal: an upgrade by tags ends whenever an operator allows it, also just before newcomers get their votes.
     [Fact]
+    [Extended]
     public void An_upgrade_by_tags_completes_whenever_it_is_allowed()
     {
         for (int offset = 0; offset < 20; offset++)

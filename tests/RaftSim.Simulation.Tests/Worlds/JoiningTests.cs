@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests servers that join on request, without a restart of the others, and servers that leave permanently.</summary>
 public sealed class JoiningTests
 {
-    // Goal: a new server that asks any member is admitted and gets a vote, and no other server restarts.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -25,7 +24,6 @@ public sealed class JoiningTests
         Assert.Equal("", Find(world, 0).JoinedAs);
     }
 
-    // Goal: if an operator asks a member to join a waiting server, the member invites that server and reports success.
     [Fact]
     public void A_member_invites_a_server_that_waits()
     {
@@ -42,7 +40,6 @@ public sealed class JoiningTests
         Assert.Equal(new JoinReply(1, "", ""), world.Ask<JoinReply>(leader, join));
     }
 
-    // Goal: the server's own address, and addresses that do not answer, are reported and change nothing.
     [Fact]
     public void A_server_that_cannot_join_is_reported()
     {
@@ -55,7 +52,6 @@ public sealed class JoiningTests
         Assert.Equal(3, world.Members());
     }
 
-    // Goal: a server of another region is not admitted, and both sides report the reason.
     [Fact]
     public void A_server_of_another_region_is_rejected_on_both_sides()
     {
@@ -71,7 +67,6 @@ public sealed class JoiningTests
             && seen.Event.Code == new EventCode(EventAction.AddServer, EventPhase.Refused, ReasonCode.OtherRegion));
     }
 
-    // Goal: a server that leaves is removed at once and stops. It is not admitted again when it restarts, but only on request.
     [Fact]
     public void A_server_that_has_left_returns_only_by_request()
     {
@@ -95,8 +90,6 @@ public sealed class JoiningTests
         Assert.Equal(id, world.Node(3).Id);
     }
 
-    // Goal: a server whose leave succeeds without its knowledge is not left without a cluster: it joins again, and can then
-    // leave.
     [Fact]
     public void A_server_that_does_not_know_that_it_has_left_joins_again()
     {
@@ -116,7 +109,6 @@ public sealed class JoiningTests
         world.Await(() => !world.IsUp(leaving), "the process ends");
     }
 
-    // Goal: a server whose leave failed continues as a member.
     [Fact]
     public void A_server_that_could_not_leave_stays()
     {
@@ -135,7 +127,6 @@ public sealed class JoiningTests
         Assert.Equal(3, world.Members());
     }
 
-    // Goal: a server that joined and lost its disk is admitted again, even if the member that it asks does not answer.
     [Fact]
     public void A_server_with_an_empty_folder_needs_no_contact_that_answers()
     {
@@ -152,7 +143,6 @@ public sealed class JoiningTests
         world.Await(() => world.DiskOf(5) != old && Votes(world, 5), "a vote for the new folder");
     }
 
-    // Goal: a server returns at a new address, even if a server leads that joined while it was away.
     [Fact]
     public void A_server_that_knows_only_followers_finds_the_leader()
     {
@@ -169,7 +159,6 @@ public sealed class JoiningTests
         world.Await(() => Votes(world, 0), "a vote at the new address");
     }
 
-    // Goal: the last voter cannot leave, and continues to work.
     [Fact]
     public void The_last_voter_stays()
     {
@@ -180,7 +169,6 @@ public sealed class JoiningTests
         world.Commit(0, "still here");
     }
 
-    // Goal: only a failed server can be forced to leave.
     [Fact]
     public void A_live_server_is_not_forced_to_leave()
     {
@@ -194,7 +182,7 @@ public sealed class JoiningTests
         Assert.Equal(4, world.Members());
     }
 
-    // Goal: a server that was just admitted has time to answer, so autopilot does not plan its removal.
+    // A server that was just admitted has time to answer, so autopilot does not plan its removal.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -212,8 +200,6 @@ public sealed class JoiningTests
         Assert.DoesNotContain(events.All, seen => seen.Event.Code.Action == EventAction.RemoveFailed);
     }
 
-    // Goal: no two running servers have one name, and both sides say so. The name is free when its owner has failed, and the
-    // owner is then the one that stays out.
     [Fact]
     public void A_name_is_given_to_one_running_server()
     {
@@ -236,7 +222,6 @@ public sealed class JoiningTests
         Assert.Contains(events.RefusalsOf(1), text => text.Contains("belongs to the running server", StringComparison.Ordinal));
     }
 
-    // Goal: a server that was refused for its name, and has stopped, is no longer listed on any server.
     [Fact]
     public void A_refused_server_with_a_duplicate_name_disappears_when_it_stops()
     {
@@ -249,7 +234,6 @@ public sealed class JoiningTests
         Assert.All([0, 1, 2], server => Assert.Equal(3, world.Ask<AgentReply>(server, new GetAgentRequest()).Members.Count));
     }
 
-    // Goal: a member that restarts with the name of another is reported.
     [Fact]
     public void Two_members_with_one_name_are_reported()
     {
@@ -266,7 +250,6 @@ public sealed class JoiningTests
             StringComparer.Ordinal);
     }
 
-    // Goal: a server that was started to join, and cannot, says why in one line.
     [Fact]
     public void A_failed_join_reports_why()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests elections from a user's point of view when servers stop, hang or are isolated.</summary>
 public sealed class LeadershipTests
 {
-    // Goal: any number of servers with empty disks can form a cluster of voters, elect a leader and commit commands.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -25,8 +24,8 @@ public sealed class LeadershipTests
         Assert.Equal(1, world.Result.Elections);
     }
 
-    // Goal: five hundred servers form a cluster like any other. They commit commands and survive the loss of their leader.
     [Fact]
+    [Extended]
     public void Five_hundred_servers_form_a_cluster_and_elect_another_leader()
     {
         SimWorld world = new(seed: 1, servers: 500);
@@ -40,7 +39,7 @@ public sealed class LeadershipTests
         Assert.Equal(2, world.Result.Elections);
     }
 
-    // Goal: if the leader loses power, another server is elected, and no acknowledged command is lost (§3.6.3).
+    // If the leader loses power, another server is elected, and no acknowledged command is lost (§3.6.3).
     [Theory]
     [InlineData(SimDiskCrash.LoseAll)]
     [InlineData(SimDiskCrash.KeepAll)]
@@ -59,7 +58,6 @@ public sealed class LeadershipTests
         world.AwaitTally(2);
     }
 
-    // Goal: the smaller side of a partition commits nothing, the larger one continues, and both agree after it heals.
     [Fact]
     public void A_minority_that_is_cut_off_commits_nothing_and_catches_up()
     {
@@ -79,8 +77,6 @@ public sealed class LeadershipTests
         world.AwaitTally(2);
     }
 
-    // Goal: a leader that is paused is replaced, and follows the new leader when it continues. During the pause, it
-    // still considers itself the leader.
     [Fact]
     public void A_leader_that_pauses_is_replaced_and_steps_down()
     {
@@ -94,7 +90,7 @@ public sealed class LeadershipTests
         Assert.Equal(leader, world.AwaitLeader());
     }
 
-    // Goal: a short pause does not cause an election, because the server reads the waiting heartbeats before it checks
+    // A short pause does not cause an election, because the server reads the waiting heartbeats before it checks
     // its election timer.
     [Fact]
     public void A_follower_that_pauses_does_not_disrupt_the_cluster()
@@ -108,7 +104,7 @@ public sealed class LeadershipTests
         Assert.Equal(term, world.Status(leader).Term);
     }
 
-    // Goal: a leader that reaches only one follower steps down, although that follower hears it all the time (§6.2).
+    // A leader that reaches only one follower steps down, although that follower hears it all the time (§6.2).
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -135,8 +131,6 @@ public sealed class LeadershipTests
         world.AwaitTally(2);
     }
 
-    // Goal: two servers need each other. One alone commits nothing and stops leading, and both continue once they are
-    // together again.
     [Fact]
     public void One_of_two_servers_waits_for_the_other()
     {
@@ -152,7 +146,6 @@ public sealed class LeadershipTests
         world.Commit(leader, "together");
     }
 
-    // Goal: three of seven servers may fail. After the fourth failure, nothing is committed.
     [Fact]
     public void Seven_servers_survive_three_failures_and_no_fourth()
     {
@@ -173,7 +166,6 @@ public sealed class LeadershipTests
         Assert.NotNull(request);
     }
 
-    // Goal: a power failure of the whole cluster at any moment loses no acknowledged command.
     [Theory]
     [InlineData(SimDiskCrash.LoseAll)]
     [InlineData(SimDiskCrash.PointInTime)]

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests leases for reads with complete servers: dissertation §6.4.1.</summary>
 public sealed class LeaseTests
 {
-    // Goal: shortly after it is isolated, a leader with a lease still answers a query, and one without a lease does
+    // Shortly after it is isolated, a leader with a lease still answers a query, and one without a lease does
     // not. Once the lease has expired, queries wait until the network is repaired. §6.4.1.
     [Theory]
     [InlineData(true)]
@@ -33,13 +33,14 @@ public sealed class LeaseTests
         Assert.All([early, late], query => Assert.IsType<QueryReply>(query.Reply));
     }
 
-    // Goal: no read is stale, however much the clocks drift within the limit, even if the server that granted the lease
+    // No read is stale, however much the clocks drift within the limit, even if the server that granted the lease
     // restarts. A third server asks for votes all the time, and leads only once the lease has expired. §6.4.1.
     [Theory]
     [InlineData(0, false)]
     [InlineData(0, true)]
     [InlineData(RaftOptions.ClockDriftPpmDefault, false)]
     [InlineData(RaftOptions.ClockDriftPpmDefault, true)]
+    [Extended]
     public void No_read_is_stale_when_another_server_campaigns_early(int driftPpm, bool restarts)
     {
         for (ulong seed = 810; seed < 850; seed++)

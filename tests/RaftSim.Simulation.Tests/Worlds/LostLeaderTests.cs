@@ -6,8 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests requests that are still unanswered when the leader stops or crashes.</summary>
 public sealed class LostLeaderTests
 {
-    // Goal: a leader that is asked to stop transfers leadership first. No caller waits for an election timeout, and
-    // writes through the other servers succeed.
     [Fact]
     public void A_leader_that_stops_hands_leadership_over_first()
     {
@@ -27,7 +25,6 @@ public sealed class LostLeaderTests
         world.AwaitTally(4);
     }
 
-    // Goal: a leader answers its own callers before it stops.
     [Fact]
     public void A_leader_that_stops_answers_its_own_callers_first()
     {
@@ -45,7 +42,6 @@ public sealed class LostLeaderTests
         world.AwaitTally(6);
     }
 
-    // Goal: a follower or a single voter stops at once. A leader without reachable followers stops within an election timeout.
     [Fact]
     public void A_server_without_a_successor_stops_soon()
     {
@@ -68,7 +64,6 @@ public sealed class LostLeaderTests
         AssertWithin(Duration.Milliseconds(1_010), two.Now - asked);
     }
 
-    // Goal: if the leader's disk fails, requests through other servers end as if it had crashed: the next leader answers them.
     [Fact]
     public void Requests_survive_a_disk_failure_on_the_leader()
     {
@@ -85,7 +80,7 @@ public sealed class LostLeaderTests
         Assert.IsType<CommandReply>(write.Reply);
     }
 
-    // Goal: a server still follows a leader that has given up, because a majority was out of reach. Its answer "not the leader"
+    // A server still follows a leader that has given up, because a majority was out of reach. Its answer "not the leader"
     // is conclusive, so the write was certainly not done.
     [Fact]
     public void A_write_that_a_former_leader_refused_has_a_known_outcome()
@@ -102,7 +97,7 @@ public sealed class LostLeaderTests
         Assert.Equal(ServerErrorKind.NoLeader, Assert.IsType<ErrorReply>(write.Reply).Kind);
     }
 
-    // Goal: the leader crashes before it receives a write from another server. That server sees in its own log that the
+    // The leader crashes before it receives a write from another server. That server sees in its own log that the
     // write was not applied, and the next leader applies it once.
     [Fact]
     public void A_write_that_was_certainly_not_applied_goes_to_the_next_leader()
@@ -125,7 +120,7 @@ public sealed class LostLeaderTests
         world.AwaitTally(1);
     }
 
-    // Goal: the same holds for writes that exist only at the end of a deposed leader's log.
+    // The same holds for writes that exist only at the end of a deposed leader's log.
     [Fact]
     public void A_write_that_only_the_old_leader_had_goes_to_the_next_one_when_it_returns()
     {
@@ -143,8 +138,6 @@ public sealed class LostLeaderTests
         world.AwaitTally(8);
     }
 
-    // Goal: if a snapshot hides whether a write was applied, the caller learns within an election timeout that the
-    // outcome is unknown.
     [Fact]
     public void An_outcome_that_a_snapshot_hides_is_promptly_reported_as_unknown()
     {

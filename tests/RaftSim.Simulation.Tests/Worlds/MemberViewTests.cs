@@ -9,7 +9,6 @@ public sealed class MemberViewTests
     // More than the failure timeout and a round of stats.
     private static readonly Duration _calm = Duration.Seconds(9);
 
-    // Goal: every server reports the truth in a healthy cluster, with a dead server, after its removal and after its return.
     [Theory]
     [InlineData(1, 3, false)]
     [InlineData(2, 5, false)]
@@ -35,7 +34,6 @@ public sealed class MemberViewTests
         RequireAfterCalm(world);
     }
 
-    // Goal: a running server is never reported as failed, at no moment of a change of leader or of its loss.
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -59,7 +57,7 @@ public sealed class MemberViewTests
         RequireAfterCalm(world);
     }
 
-    // Goal: a late announcement from before an upgrade does not hide the roster for good, although no newer one follows it.
+    // A late announcement from before an upgrade does not hide the roster for good, although no newer one follows it.
     [Fact]
     public void A_late_announcement_is_outlived_by_the_roster()
     {
@@ -84,7 +82,6 @@ public sealed class MemberViewTests
         Assert.Equal(said.Version, Members(world, follower).Single(member => member.Id == late.From).Version);
     }
 
-    // Goal: servers that have never exchanged a message know each other.
     [Fact]
     public void Servers_that_joined_know_each_other()
     {
@@ -99,7 +96,6 @@ public sealed class MemberViewTests
         RequireAfterCalm(world);
     }
 
-    // Goal: a server that only an earlier leader has heard does not stay alive forever in the lists of the followers.
     [Fact]
     public void A_server_that_the_new_leader_does_not_know_is_not_alive()
     {
@@ -122,7 +118,6 @@ public sealed class MemberViewTests
             world.Ask<AgentReply>(world.Next(gone), new GetAgentRequest()).Members.Single(member => member.Id == id).Status);
     }
 
-    // Goal: a server that is cut off does not keep the leader's word forever.
     [Fact]
     public void A_server_that_is_cut_off_reports_the_others_as_failed()
     {

@@ -7,7 +7,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests changes of the membership: servers that are removed, wiped or dead, and how autopilot handles them.</summary>
 public sealed class MembershipTests
 {
-    // Goal: a live server that an operator has removed is admitted again, first without a vote and then with one.
     [Fact]
     public void A_removed_live_server_is_admitted_again_and_promoted()
     {
@@ -24,7 +23,6 @@ public sealed class MembershipTests
         world.Commit(removed, "through the one that came back");
     }
 
-    // Goal: a leader that an operator removes steps down, and its successor admits it again.
     [Fact]
     public void A_removed_leader_steps_down_and_is_admitted_again()
     {
@@ -36,7 +34,6 @@ public sealed class MembershipTests
         world.Commit(removed, "through the one that came back");
     }
 
-    // Goal: a server notices that a new leader has replaced an uncommitted configuration by another one at the same index.
     [Fact]
     public void A_configuration_that_replaces_another_one_is_noticed()
     {
@@ -70,7 +67,7 @@ public sealed class MembershipTests
         ServerId[] IdsAt(int server) => [.. world.Status(server).Configuration.Servers.ToArray().Select(member => member.Id)];
     }
 
-    // Goal: while one of three voters is down, no other one can leave, because the cluster would stall. That holds from the
+    // While one of three voters is down, no other one can leave, because the cluster would stall. That holds from the
     // moment when the first one stops. The other one can leave as soon as the first one is back.
     [Theory]
     [InlineData(0)]
@@ -96,7 +93,6 @@ public sealed class MembershipTests
         world.Ask<DoneReply>(leader, new RemoveServerRequest(id.Value, null));
     }
 
-    // Goal: a server with a wiped disk returns as a new server. Its earlier installation is removed and never counts again.
     [Fact]
     public void A_wiped_server_comes_back_as_a_new_one_and_is_promoted()
     {
@@ -116,7 +112,7 @@ public sealed class MembershipTests
         world.AwaitTally(1);
     }
 
-    // Goal: servers with configured ids keep them when their disks are wiped one after another. A server that reads the
+    // Servers with configured ids keep them when their disks are wiped one after another. A server that reads the
     // log from the beginning first sees the old disks of the others. It must still reply to the leader's current disk.
     // Found by seed 241.
     [Fact]
@@ -157,8 +153,6 @@ public sealed class MembershipTests
         }
     }
 
-    // Goal: a dead server makes the cluster unhealthy, is removed, and counts again when it returns. Any server can
-    // report the health.
     [Fact]
     public void A_dead_server_is_pruned_and_the_health_is_correct_throughout()
     {
@@ -186,7 +180,7 @@ public sealed class MembershipTests
         AwaitHealth(world, asked, state => state is { Healthy: true, FailureTolerance: 2 });
     }
 
-    // Goal: once the addition of a server is committed, autopilot removes dead servers at once. It does not wait for
+    // Once the addition of a server is committed, autopilot removes dead servers at once. It does not wait for
     // the next round, which never comes in this test (raft-autopilot, AddServer).
     [Fact]
     public void When_a_server_joins_a_dead_one_is_pruned_at_once()
@@ -212,7 +206,6 @@ public sealed class MembershipTests
         Assert.Equal(Suffrage.NonVoter, world.Standing(joins));
     }
 
-    // Goal: if the clean-up is disabled, a dead server remains a member and reduces the failure tolerance.
     [Fact]
     public void Without_cleanup_a_dead_server_stays()
     {
@@ -227,7 +220,7 @@ public sealed class MembershipTests
         AwaitHealth(world, leader, state => state is { Healthy: false, FailureTolerance: 1, Servers.Count: 5 });
     }
 
-    // Goal: if a majority fails together, the remaining servers do not remove it, because there is no leader that could.
+    // If a majority fails together, the remaining servers do not remove it, because there is no leader that could.
     [Fact]
     public void A_dead_majority_is_waited_for()
     {
@@ -250,7 +243,7 @@ public sealed class MembershipTests
         Assert.Equal(5, world.Members());
     }
 
-    // Goal: check-and-set writes only if the index matches. Otherwise it reports that and changes nothing (Nomad's rule).
+    // Check-and-set writes only if the index matches. Otherwise it reports that and changes nothing (Nomad's rule).
     [Fact]
     public void Check_and_set_writes_only_at_the_right_index()
     {
@@ -275,7 +268,6 @@ public sealed class MembershipTests
         Assert.Equal(second, world.Ask<AutopilotConfigReply>(follower, get));
     }
 
-    // Goal: if several writers use the same index, exactly one of them succeeds.
     [Fact]
     public void Only_one_of_two_check_and_sets_with_the_same_index_succeeds()
     {

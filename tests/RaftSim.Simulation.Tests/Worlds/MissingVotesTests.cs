@@ -7,7 +7,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class MissingVotesTests
 {
-    // Goal: with one server in each zone, a server that reboots for so long in its upgrade that it loses its vote gets it back.
     [Fact]
     public void The_only_server_of_a_zone_votes_again_after_its_upgrade()
     {
@@ -30,8 +29,6 @@ public sealed class MissingVotesTests
         }
     }
 
-    // Goal: servers that leave, are upgraded and return one after the other all get their votes back. The cluster never has fewer
-    // than two voters.
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
@@ -53,8 +50,6 @@ public sealed class MissingVotesTests
         }
     }
 
-    // Goal: after an upgrade by new servers, the old ones that are still there vote again when a new one dies, until it is
-    // back.
     [Fact]
     public void Old_servers_substitute_for_a_new_one()
     {
@@ -72,7 +67,6 @@ public sealed class MissingVotesTests
         world.Await(() => world.Voters() == "3 4 5", "three new voters");
     }
 
-    // Goal: a failed server that autopilot has removed counts in later upgrades until an operator gives it up, too.
     [Fact]
     public void An_upgrade_does_not_wait_for_servers_that_an_operator_removed()
     {

@@ -11,8 +11,6 @@ public sealed class OldReleaseTests
     private static readonly SimOptions TwoVersions =
         new() { UpgradedStateMachine = () => new TallyMachine { IsUpgraded = true } };
 
-    // Goal: what the old release lacks is refused with the name of its server, up to the exact size of a restore. Everything else
-    // works, and after the upgrade all of it does.
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, true)]
@@ -32,7 +30,6 @@ public sealed class OldReleaseTests
         string Refusal(ServerRequest request) => Assert.IsType<ErrorReply>(Answer(world, request)).Text;
     }
 
-    // Goal: if tokens are requested by name, no server keeps a release that would refuse them until the faults end.
     [Fact]
     public void The_oldest_release_makes_way_for_a_named_fault()
     {
@@ -49,7 +46,6 @@ public sealed class OldReleaseTests
         Assert.True(isUpgradedInTime);
     }
 
-    // Goal: a server that lacks the cluster time is not admitted once the others use it, but after its upgrade it is.
     [Fact]
     public void An_old_server_does_not_return_to_an_upgraded_cluster()
     {
@@ -66,7 +62,6 @@ public sealed class OldReleaseTests
         world.Await(() => world.Members() == 3, "the admission");
     }
 
-    // Goal: features that never begin to work are reported.
     [Fact]
     public void A_feature_that_stays_refused_is_reported()
     {
@@ -74,7 +69,6 @@ public sealed class OldReleaseTests
         Expect(world, "fails", new NewFeatures(world).Require);
     }
 
-    // Goal: if servers overlook that others are old, the first entry or request that those do not know is reported.
     [Theory]
     [InlineData(false, "does not know the entry")]
     [InlineData(true, "sends a ReadIndexRequest")]

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that the trace hash covers every field that a server sends or reports, and no human-readable text.</summary>
 public sealed class OutputDigestTests
 {
-    // Goal: a change of any one field of a message changes its digest, except for the fields that are listed here.
+    // A change of any one field of a message changes its digest, except for the fields that are listed here.
     [Fact]
     public void Every_field_of_a_message_counts_except_texts()
     {
@@ -29,7 +29,7 @@ public sealed class OutputDigestTests
             Ignored(envelopes, envelope => digest.Of(envelope)));
     }
 
-    // Goal: the same holds for events, and for the replies that have no wire format.
+    // The same holds for events, and for the replies that have no wire format.
     [Fact]
     public void Every_field_of_a_report_counts_except_texts()
     {
@@ -47,7 +47,7 @@ public sealed class OutputDigestTests
             Ignored([asked.Reply!, new JoinReply(1, "a", "b")], OutputDigest.Of));
     }
 
-    // Goal: the world's hash uses the digest. A server's tags travel only in messages that are not Raft's.
+    // The world's hash uses the digest. A server's tags travel only in messages that are not Raft's.
     [Fact]
     public void A_run_with_another_announcement_has_another_hash()
     {

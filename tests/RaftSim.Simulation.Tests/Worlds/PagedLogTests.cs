@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -14,7 +13,6 @@ public sealed class PagedLogTests
     private static readonly byte[] _fatal = [0];
     private static readonly Duration _patience = Duration.Seconds(30);
 
-    // Goal: without any snapshot, a follower that was down gets the whole log from the leader's disk.
     [Fact]
     public void A_follower_that_was_down_catches_up_from_the_disk()
     {
@@ -30,7 +28,7 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => CountOf(world, follower) == Commands, _patience));
     }
 
-    // Goal: a leader with a hanging disk is replaced although no follower can get ahead of it, because the entries that they
+    // A leader with a hanging disk is replaced although no follower can get ahead of it, because the entries that they
     // need next are only on that disk.
     [Fact]
     public void A_leader_that_cannot_read_its_log_steps_down()
@@ -52,7 +50,6 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => world.Leader is int next && next != leader, _patience));
     }
 
-    // Goal: an idle leader whose disk hangs makes way for one that can give a follower its old entries.
     [Fact]
     public void An_idle_leader_with_a_hanging_disk_is_replaced()
     {
@@ -69,7 +66,7 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => CountOf(world, follower) == Commands, _patience));
     }
 
-    // Goal: a program can read every entry of a simulated server, as it could when the whole log was in memory.
+    // A program can read every entry of a simulated server, as it could when the whole log was in memory.
     [Fact]
     public void Entries_on_the_disk_can_be_read()
     {
@@ -82,7 +79,6 @@ public sealed class PagedLogTests
         Assert.Equal((first, EntryKind.Command), (entry.Index, entry.Kind));
     }
 
-    // Goal: servers start without loading their logs, and the first read still sees every command.
     [Fact]
     public void A_read_after_a_restart_waits_until_the_log_is_applied()
     {
@@ -100,7 +96,6 @@ public sealed class PagedLogTests
         Assert.True(Assert.IsType<QueryReply>(read.Reply).Index >= written);
     }
 
-    // Goal: commands that do not fit into the memory at once wait, and keep their order, even if each is larger than the bound.
     [Theory]
     [InlineData(100)]
     [InlineData(2 * MemoryBytes)]
@@ -113,7 +108,6 @@ public sealed class PagedLogTests
         Assert.Equal(indexes.Order(), indexes);
     }
 
-    // Goal: a command waits for room as long as for its commit. After that it is refused as busy, and is never applied.
     [Theory]
     [InlineData(200, true)]
     [InlineData(1_000, false)]
@@ -136,7 +130,6 @@ public sealed class PagedLogTests
         Assert.Equal(isRefused ? 1UL : 2UL, CountOf(world, leader));
     }
 
-    // Goal: a follower keeps its own bound if its disk stalls and the leader has more memory.
     [Fact]
     public void A_follower_drops_entries_for_which_it_has_no_room()
     {
@@ -158,11 +151,10 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => CountOf(world, 2) == Commands, _patience));
     }
 
-    // Goal: a skip takes effect although its entry is far after the fatal command, also after a start without the setting.
     [Fact]
     public void A_skip_is_found_beyond_the_entries_that_are_handed_out()
     {
-        SimWorld world = WorldOf(new SimOptions { StateMachine = () => new Fragile(), FatalCommand = _fatal });
+        SimWorld world = WorldOf(new SimOptions { StateMachine = Fragile, FatalCommand = _fatal });
         int leader = world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
         world.Propose(leader, _fatal);
@@ -177,7 +169,6 @@ public sealed class PagedLogTests
         Assert.Equal(starts, Enumerable.Range(0, 3).Select(server => world.At(server).Incarnation));
     }
 
-    // Goal: behind a slow state machine, autopilot does not go on with replaced settings, and a removal is still answered.
     [Fact]
     public void A_leader_that_is_behind_obeys_the_operator()
     {
@@ -200,7 +191,6 @@ public sealed class PagedLogTests
         Assert.True(world.RunUntil(() => world.Node(leader).State.Autopilot == strict, _patience * 10));
     }
 
-    // Goal: all rules hold with the smallest bound under all faults, including restores and damaged disks.
     [Fact]
     public void The_smallest_bound_holds_under_all_faults()
     {
@@ -214,7 +204,6 @@ public sealed class PagedLogTests
         }
     }
 
-    // Goal: the checker finds a server that keeps more than its bound.
     [Fact]
     public void A_server_beyond_its_bound_is_found()
     {
@@ -250,9 +239,9 @@ public sealed class PagedLogTests
         Array.ForEach(all, world.Restart);
     }
 
-    private sealed class Fragile : IStateMachine
+    private static StubStateMachine Fragile() => new()
     {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length, nameof(entry));
-    }
+        OnApply = static (entry, _) =>
+            ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length, nameof(entry)),
+    };
 }

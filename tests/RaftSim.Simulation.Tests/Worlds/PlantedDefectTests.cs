@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the violations that the world itself reports. Each is caused by a defect that no server has.</summary>
 public sealed class PlantedDefectTests
 {
-    // Goal: a server that gives up although its disk should have no fault is detected. Here a bit of its disk is
+    // A server that gives up although its disk should have no fault is detected. Here a bit of its disk is
     // changed without the world's knowledge.
     [Fact]
     public void A_server_that_stops_without_a_cause_is_detected()
@@ -28,7 +28,6 @@ public sealed class PlantedDefectTests
         }), StringComparison.Ordinal);
     }
 
-    // Goal: a second reply to the same request is detected, and so is a reply to a request that was never made.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -51,7 +50,7 @@ public sealed class PlantedDefectTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a new leader that reports healthy servers as unhealthy is detected. Here the reports of the servers do not
+    // A new leader that reports healthy servers as unhealthy is detected. Here the reports of the servers do not
     // reach it in time. A world without this defect passes.
     [Theory]
     [InlineData(true)]
@@ -73,7 +72,6 @@ public sealed class PlantedDefectTests
         Assert.StartsWith($"leadership moved from server {leader} ", why, StringComparison.Ordinal);
     }
 
-    // Goal: a moment of virtual time that never ends is detected.
     [Fact]
     public void Virtual_time_that_stops_advancing_is_detected()
     {
@@ -87,7 +85,7 @@ public sealed class PlantedDefectTests
         Broken("time-passes", () => world.RunFor(Duration.Seconds(1)));
     }
 
-    // Goal: a session that disappears while it is in use is detected. Here the time by which sessions expire jumps
+    // A session that disappears while it is in use is detected. Here the time by which sessions expire jumps
     // forward on every server.
     [Fact]
     public void A_session_that_ends_too_soon_is_detected()
@@ -120,7 +118,7 @@ public sealed class PlantedDefectTests
         }
     }
 
-    // Goal: a server through which no command succeeds is detected. Here it is still isolated.
+    // A server through which no command succeeds is detected. Here it is still isolated.
     [Fact]
     public void A_server_that_serves_no_command_is_detected()
     {
@@ -131,7 +129,7 @@ public sealed class PlantedDefectTests
         Assert.StartsWith($"no command succeeded through server {cut} within ", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Goal: a request that is never answered is detected. Here it was never sent to a server.
+    // A request that is never answered is detected. Here it was never sent to a server.
     [Fact]
     public void A_request_without_an_answer_is_detected()
     {
@@ -141,7 +139,7 @@ public sealed class PlantedDefectTests
         Assert.Contains("a request has no answer", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Goal: a server that does not get its vote back is detected. Here autopilot never runs.
+    // A server that does not get its vote back is detected. Here autopilot never runs.
     [Fact]
     public void A_server_without_its_vote_is_detected()
     {
@@ -157,7 +155,7 @@ public sealed class PlantedDefectTests
         Assert.Contains("not every server has exactly the expected servers as voters", Unlively(world));
     }
 
-    // Goal: a failed transfer of leadership is detected. Here the request to take over is lost.
+    // A failed transfer of leadership is detected. Here the request to take over is lost.
     [Fact]
     public void Leadership_that_does_not_move_is_detected()
     {
@@ -171,8 +169,6 @@ public sealed class PlantedDefectTests
         Assert.StartsWith("leadership did not move in one election within ", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Goal: an autopilot that does not change the voters is detected, both if zones need one voter each and if enough
-    // newer servers could take over.
     [Theory]
     [InlineData("one-voter-per-zone", "zone z0 has 2 voters")]
     [InlineData("upgrade-ends", "s0 runs 0.1.0 and still votes")]

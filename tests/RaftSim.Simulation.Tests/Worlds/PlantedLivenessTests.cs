@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the conditions that a world must meet after all faults have ended. Each is broken by lost messages.</summary>
 public sealed class PlantedLivenessTests
 {
-    // Goal: a world that does not elect a leader is detected. Here all messages are lost.
+    // A world that does not elect a leader is detected. Here all messages are lost.
     [Fact]
     public void A_world_without_a_leader_is_detected()
     {
@@ -17,7 +17,7 @@ public sealed class PlantedLivenessTests
         Assert.Contains("no leader has committed an entry of its term", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Goal: a leader that still treats a returned server as dead is detected. Here autopilot computes a state only
+    // A leader that still treats a returned server as dead is detected. Here autopilot computes a state only
     // once, when it starts to lead.
     [Fact]
     public void A_leader_that_ignores_a_returning_server_is_detected()
@@ -34,7 +34,7 @@ public sealed class PlantedLivenessTests
         Assert.Contains("the leader does not consider every server alive", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Goal: a server that does not catch up is detected. Here it gets heartbeats but no entries.
+    // A server that does not catch up is detected. Here it gets heartbeats but no entries.
     [Fact]
     public void A_server_that_does_not_catch_up_is_detected()
     {

@@ -3,7 +3,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests worlds with zones, read replicas, and newer servers that join the old ones.</summary>
 public sealed class PolicyWorldTests
 {
-    // Goal: about seven of ten worlds have such features, in all combinations, and the size of the other worlds does not change.
+    // About seven of ten worlds have such features, in all combinations, and the size of the other worlds does not change.
     [Fact]
     public void Six_of_ten_worlds_have_zones_replicas_or_newcomers()
     {
@@ -22,7 +22,6 @@ public sealed class PolicyWorldTests
             seed => Assert.Equal(SwarmWorlds.UsualSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
     }
 
-    // Goal: the number of zones can be set, also to none, and a world with a given size keeps that size.
     [Fact]
     public void Zones_can_be_asked_for()
     {
@@ -35,7 +34,6 @@ public sealed class PolicyWorldTests
         }
     }
 
-    // Goal: without faults, a world with zones ends with one voter in each zone, replicas without votes, and a finished upgrade.
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -44,7 +42,6 @@ public sealed class PolicyWorldTests
     public void A_world_with_zones_reaches_a_steady_state(int number) =>
         SimWorld.Swarm((ulong)(7_000 + number), faults: FaultPlan.None, zones: 3).Run(Duration.Seconds(60)).RequireSuccess();
 
-    // Goal: servers of a newer version that join the old ones take over, and the old ones lose their votes.
     [Fact]
     public void Newcomers_of_a_newer_version_take_over()
     {
@@ -62,7 +59,6 @@ public sealed class PolicyWorldTests
         Assert.True(world.Result.Reached.Contains(SimState.UpgradeMovesLeader));
     }
 
-    // Goal: new servers stay out until they are admitted, and at least one server must be left to form the cluster.
     [Fact]
     public void Newcomers_stay_out_until_they_are_admitted()
     {
@@ -72,8 +68,6 @@ public sealed class PolicyWorldTests
         Assert.Throws<ArgumentOutOfRangeException>(() => new SimWorld(1, 3, new SimOptions { Newcomers = 3 }));
     }
 
-    // Goal: if operators remove the old servers after an upgrade, they wait until autopilot allows it, and the cluster
-    // works without those servers.
     [Fact]
     public void Old_servers_are_shut_down_when_the_upgrade_is_done()
     {
@@ -84,7 +78,6 @@ public sealed class PolicyWorldTests
         Assert.Contains(" is shut down permanently\n", trace.ToString(), StringComparison.Ordinal);
     }
 
-    // Goal: if a whole zone fails, a server of another zone takes over its vote, and loses it when the zone returns.
     [Fact]
     public void A_lost_zone_gets_a_substitute_voter()
     {
@@ -101,7 +94,6 @@ public sealed class PolicyWorldTests
             && world.Voters() is { Length: 5 }, Duration.Seconds(90)), world.Voters());
     }
 
-    // Goal: the zones of a scenario can be parsed back from its text, with or without a swarm.
     [Fact]
     public void A_scenario_sets_the_number_of_zones()
     {

@@ -13,7 +13,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class RareCaseTests
 {
-    // Goal: no fault empties a disk before the first commit, because the others may then rightly form another cluster.
+    // No fault empties a disk before the first commit, because the others may then rightly form another cluster.
     [Fact]
     public void The_first_configuration_is_never_wiped()
     {
@@ -25,7 +25,7 @@ public sealed class RareCaseTests
         Assert.True(budget.MayLose(0));
     }
 
-    // Goal: a leader that gets a request in the step of its election does not count its earlier time against a session.
+    // A leader that gets a request in the step of its election does not count its earlier time against a session.
     [Fact]
     public void A_request_in_the_step_of_an_election_expires_no_session()
     {
@@ -40,7 +40,6 @@ public sealed class RareCaseTests
         world.Ask<DoneReply>(1, new KeepSessionRequest(session));
     }
 
-    // Goal: a transfer is refused if its target is removed between two attempts.
     [Fact]
     public void The_target_of_a_transfer_may_be_removed()
     {
@@ -52,7 +51,6 @@ public sealed class RareCaseTests
         Assert.IsType<ErrorReply>(transfer.Reply);
     }
 
-    // Goal: a removal that is committed after the faults does not count against the recovery.
     [Fact]
     public void A_removal_may_arrive_after_the_faults()
     {
@@ -64,7 +62,7 @@ public sealed class RareCaseTests
         Assert.IsType<DoneReply>(removal.Reply);
     }
 
-    // Goal: a start proves nothing about a bit that rots after the server has begun to read its disk.
+    // A start proves nothing about a bit that rots after the server has begun to read its disk.
     [Fact]
     public void A_bit_may_rot_during_a_start()
     {
@@ -88,7 +86,7 @@ public sealed class RareCaseTests
         }
     }
 
-    // Goal: a server that has found its disk full at the start may give up, even if there is space again by then.
+    // A server that has found its disk full at the start may give up, even if there is space again by then.
     [Fact]
     public void A_start_may_fail_after_space_was_freed()
     {
@@ -104,7 +102,6 @@ public sealed class RareCaseTests
         world.Await(() => !world.IsUp(1), "the end of the server");
     }
 
-    // Goal: a server that was just admitted counts as alive, although it has not answered yet.
     [Fact]
     public void A_newcomer_has_time_to_answer()
     {
@@ -116,7 +113,7 @@ public sealed class RareCaseTests
             () => world.Node(0).AutopilotState!.Find(new("s3"))?.Server.NodeStatus == NodeStatus.Alive, "a live newcomer");
     }
 
-    // Goal: late answers from the address that a server has left need not keep it alive.
+    // Late answers from the address that a server has left need not keep it alive.
     [Fact]
     public void A_late_answer_from_an_old_address_need_not_count()
     {
@@ -131,7 +128,7 @@ public sealed class RareCaseTests
             "the new address");
     }
 
-    // Goal: a lease may rest on the promise of a server that has been wiped since.
+    // A lease may rest on the promise of a server that has been wiped since.
     [Fact]
     public void A_lease_outlasts_the_disk_that_gave_it()
     {
@@ -144,7 +141,7 @@ public sealed class RareCaseTests
         world.Ask<QueryReply>(0, new QueryRequest(new byte[8]));
     }
 
-    // Goal: the check of a restore has no time limit, so its caller does not count as forgotten.
+    // The check of a restore has no time limit, so its caller does not count as forgotten.
     [Fact]
     public void A_lost_check_of_a_restore_may_wait()
     {
@@ -157,7 +154,7 @@ public sealed class RareCaseTests
         Assert.False(check.IsOver);
     }
 
-    // Goal: a folder that still has its previous snapshot may lose the newer one.
+    // A folder that still has its previous snapshot may lose the newer one.
     [Fact]
     public void The_older_of_two_snapshots_suffices()
     {

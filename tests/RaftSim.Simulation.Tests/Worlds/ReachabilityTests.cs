@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that health depends on which servers a leader can reach, and that calm clusters are healthy.</summary>
 public sealed class ReachabilityTests
 {
-    // Goal: a server that can send messages to the leader, but does not get any from it, soon counts as failed and remains so.
     [Fact]
     public void A_server_that_the_leader_cannot_reach_is_unhealthy()
     {
@@ -33,8 +32,6 @@ public sealed class ReachabilityTests
         world.Await(() => Health(world) is { Healthy: true, FailureTolerance: 1 }, "a healthy cluster again");
     }
 
-    // Goal: if dead servers are removed, such a server is not removed and admitted repeatedly. It stays out until the
-    // leader can reach it again.
     [Fact]
     public void A_server_that_the_leader_cannot_reach_stays_out_until_it_can()
     {
@@ -55,7 +52,6 @@ public sealed class ReachabilityTests
         world.Await(() => world.Status(leader).Configuration.IsVoter(id), "its vote");
     }
 
-    // Goal: a new server that the leader cannot reach is not admitted again with every announcement.
     [Fact]
     public void A_newcomer_that_the_leader_cannot_reach_is_admitted_rarely()
     {
@@ -81,7 +77,6 @@ public sealed class ReachabilityTests
         Assert.InRange(admissions, 0, 1);
     }
 
-    // Goal: no false alarm after a transfer in a calm cluster. The first state of every new leader is healthy.
     [Fact]
     public void A_transfer_in_a_calm_cluster_leaves_it_healthy()
     {

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class RecordedHistoryTests
 {
-    // Goal: the replies in real worlds are also linearizable according to the search, which does not know the log.
+    // The replies in real worlds are also linearizable according to the search, which does not know the log.
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
@@ -22,7 +22,7 @@ public sealed class RecordedHistoryTests
         Assert.Null(recorder.Replay());
     }
 
-    // Goal: if a caller gets an earlier caller's reply and the search finds no valid order, the checker reports a
+    // If a caller gets an earlier caller's reply and the search finds no valid order, the checker reports a
     // violation, too. An aborted search decides nothing.
     [Fact]
     public void The_oracle_rejects_what_the_search_rejects()

@@ -9,7 +9,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the recovery of a membership on copies of simulated folders, and its judge.</summary>
 public sealed class RecoveryRunTests
 {
-    // Goal: one survivor of five, or two, become a cluster again, whatever the run draws. The world itself does not change.
     [Fact]
     public void Survivors_become_a_cluster_again()
     {
@@ -24,7 +23,6 @@ public sealed class RecoveryRunTests
         Assert.Equal(5, world.Status(0).Configuration.VoterCount);
     }
 
-    // Goal: the only voter of a cluster has nothing to recover, unless it moves.
     [Fact]
     public void A_lone_voter_is_recovered_only_at_a_new_address()
     {
@@ -35,7 +33,6 @@ public sealed class RecoveryRunTests
         Assert.Contains(false, done);
     }
 
-    // Goal: each kind of wrong plan is reported: a wrong yes, a wrong no, and a batch that breaks a promise.
     [Theory]
     [InlineData("accepts", "is accepted although an address is unknown")]
     [InlineData("refuses", "is refused: no")]

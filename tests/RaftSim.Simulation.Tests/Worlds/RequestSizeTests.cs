@@ -21,7 +21,6 @@ public sealed class RequestSizeTests
         new RestoreSnapshotRequest(new RestoreStep(RestoreVerb.Begin), _bytes),
     ];
 
-    // Goal: leader and follower refuse the request by its size, and the cluster continues.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

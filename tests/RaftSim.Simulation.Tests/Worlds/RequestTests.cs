@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the replies that callers get, especially if the outcome cannot be known.</summary>
 public sealed class RequestTests
 {
-    // Goal: any server answers a stale read at once, even without a leader.
     [Fact]
     public void Stale_reads_need_no_leader()
     {
@@ -21,7 +20,6 @@ public sealed class RequestTests
         Assert.IsType<AutopilotConfigReply>(settings.Reply);
     }
 
-    // Goal: without a leader, a request waits for the hold time in case one is elected, and is then refused.
     [Fact]
     public void Without_a_leader_a_request_is_refused_after_the_hold_time()
     {
@@ -40,7 +38,7 @@ public sealed class RequestTests
         });
     }
 
-    // Goal: with the default settings of servers, a client that gives up after 5 s, like python-nomad, still gets a reply.
+    // With the default settings of servers, a client that gives up after 5 s, like python-nomad, still gets a reply.
     [Fact]
     public void Without_a_leader_the_answer_comes_before_clients_give_up()
     {
@@ -57,7 +55,6 @@ public sealed class RequestTests
         AssertTook(request, Duration.Milliseconds(4_500));
     }
 
-    // Goal: a request that arrives during an election is carried out by the new leader.
     [Fact]
     public void A_request_during_an_election_reaches_the_new_leader()
     {
@@ -68,7 +65,7 @@ public sealed class RequestTests
         Assert.IsType<CommandReply>(request.Reply);
     }
 
-    // Goal: an isolated leader reports an unknown outcome if it cannot know. Here the command is not applied.
+    // An isolated leader reports an unknown outcome if it cannot know. Here the command is not applied.
     [Fact]
     public void A_leader_that_is_cut_off_does_not_know_the_outcome()
     {
@@ -85,7 +82,7 @@ public sealed class RequestTests
         world.AwaitTally(1);
     }
 
-    // Goal: a follower that no longer hears the leader gives the same reply. Here the command is applied.
+    // A follower that no longer hears the leader gives the same reply. Here the command is applied.
     [Fact]
     public void A_follower_that_hears_nothing_does_not_know_the_outcome()
     {
@@ -101,7 +98,6 @@ public sealed class RequestTests
         world.AwaitTally(1);
     }
 
-    // Goal: if the reply to a follower is lost, but the follower sees its command applied in time, it knows the outcome.
     [Fact]
     public void A_follower_learns_the_outcome_from_its_own_log()
     {
@@ -118,7 +114,6 @@ public sealed class RequestTests
         Assert.True(request.AnsweredAt < request.AskedAt + Duration.Seconds(10));
     }
 
-    // Goal: a server that crashes sends no further replies. Its callers see that the connection is closed.
     [Fact]
     public void Requests_of_a_server_that_stops_are_lost()
     {
@@ -130,7 +125,6 @@ public sealed class RequestTests
         Assert.Throws<InvalidOperationException>(() => world.Begin(leader, "to nobody"));
     }
 
-    // Goal: an unknown server cannot be removed. The caller gets the leader's error, which names that server.
     [Fact]
     public void Removing_an_unknown_server_is_refused_by_name()
     {

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests saving and restoring the replicated state, step by step, in virtual time.</summary>
 public sealed class RestoreTests
 {
-    // Goal: if the caller disconnects during a restore, the log can still be compacted later.
+    // If the caller disconnects during a restore, the log can still be compacted later.
     [Fact]
     public void A_restore_without_a_caller_is_dropped_and_snapshots_continue()
     {
@@ -33,7 +33,6 @@ public sealed class RestoreTests
         Assert.IsType<ErrorReply>(Ask(world, leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content)));
     }
 
-    // Goal: a state machine may take as long as it likes to check a large state.
     [Fact]
     public void A_long_check_does_not_end_a_restore()
     {
@@ -51,7 +50,7 @@ public sealed class RestoreTests
         Assert.IsType<CommandReply>(check.Reply);
     }
 
-    // Goal: a follower cannot distinguish a lost last step from a long check. It replies when the leader drops the idle restore.
+    // A follower cannot distinguish a lost last step from a long check. It replies when the leader drops the idle restore.
     [Fact]
     public void A_lost_last_step_is_answered_when_the_restore_is_dropped()
     {
@@ -67,7 +66,6 @@ public sealed class RestoreTests
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(last.Reply).Kind);
     }
 
-    // Goal: a new leader gives the true reason for its refusal, even before it has learned that the check was committed.
     [Fact]
     public void A_restore_of_an_earlier_leader_is_refused_as_dropped()
     {
@@ -87,7 +85,6 @@ public sealed class RestoreTests
         }
     }
 
-    // Goal: if a check is repeated, its verdict replaces the earlier one. A refused state is not committed, and no server stops.
     [Fact]
     public void A_repeated_check_withdraws_the_earlier_verdict()
     {
@@ -103,7 +100,6 @@ public sealed class RestoreTests
         world.Commit(leader, "after");
     }
 
-    // Goal: state can be restored while all these faults strike, and every checker accepts the result.
     [Fact]
     public void Restores_survive_faults()
     {

@@ -8,10 +8,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the page that shows a run. It is a single document without external files.</summary>
 public sealed partial class RunPageTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
-    // Goal: the page is one complete document in which every element is closed. Its data is valid JSON, and no
-    // placeholder is left.
     [Fact]
     public void The_page_is_one_document_with_its_data()
     {
@@ -25,11 +21,9 @@ public sealed partial class RunPageTests
         Assert.DoesNotContain("{{", page.Replace(Data().Match(page).Value, ""), StringComparison.Ordinal);
     }
 
-    // Goal: the page loads nothing from elsewhere: no address, file, style or script.
     [Fact]
     public void The_page_needs_nothing_from_elsewhere() => Assert.DoesNotMatch(Elsewhere(), Write(out _));
 
-    // Goal: no text of a run can end the block of data, whatever characters it contains.
     [Fact]
     public void Text_in_a_run_cannot_break_out_of_the_data_block()
     {
@@ -43,7 +37,6 @@ public sealed partial class RunPageTests
             Words, data.RootElement.GetProperty("texts").EnumerateArray().Select(one => one.GetString()));
     }
 
-    // Goal: every control has a name for screen readers.
     [Fact]
     public void Every_control_has_an_accessible_name()
     {
@@ -57,7 +50,6 @@ public sealed partial class RunPageTests
         Assert.Contains(":focus-visible", page, StringComparison.Ordinal);
     }
 
-    // Goal: the page contains every element that the script looks up by its id.
     [Fact]
     public void Every_element_that_the_script_uses_exists()
     {
@@ -67,7 +59,6 @@ public sealed partial class RunPageTests
         Assert.All(asked, id => Assert.Contains($" id=\"{id}\"", page, StringComparison.Ordinal));
     }
 
-    // Goal: the script reads exactly the fields that are written.
     [Fact]
     public void The_script_reads_what_is_written()
     {
@@ -88,14 +79,12 @@ public sealed partial class RunPageTests
         Assert.Equal(written, new SortedSet<string>(read, StringComparer.Ordinal));
     }
 
-    // Goal: the page has a word for every state of a server and every outcome of a request.
     [Theory]
     [InlineData("States", typeof(LaneState))]
     [InlineData("Outcomes", typeof(RequestOutcome))]
     public void Every_state_has_a_label(string list, Type states)
     {
-        string words = Regex.Match(Write(out _), $@"const {list} = \[(?<words>[^\]]*)\];", RegexOptions.None, Patience)
-            .Groups["words"].Value;
+        string words = Regex.Match(Write(out _), $@"const {list} = \[(?<words>[^\]]*)\];").Groups["words"].Value;
         Assert.Equal(Enum.GetValues(states).Length, words.Split("\", \"").Length);
     }
 

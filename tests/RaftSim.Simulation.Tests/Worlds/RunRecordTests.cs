@@ -9,7 +9,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class RunRecordTests
 {
-    // Goal: the record contains every role and term of a server, and its final state.
     [Fact]
     public void Every_change_of_a_lane_is_recorded()
     {
@@ -32,7 +31,6 @@ public sealed class RunRecordTests
         Assert.Equal(next, lanes.GetProperty("leader")[last].GetInt32());
     }
 
-    // Goal: a record that starts late contains the state of each server at that time.
     [Fact]
     public void A_record_that_begins_late_starts_with_the_status_of_each_server()
     {
@@ -49,8 +47,6 @@ public sealed class RunRecordTests
         Assert.Equal(begun.Nanos, lanes.GetProperty("t")[0].GetInt64());
     }
 
-    // Goal: the record distinguishes servers that are down from those that have not joined yet, are joining, or were
-    // removed for good.
     [Fact]
     public void Newcomers_are_not_started_until_they_come()
     {
@@ -63,7 +59,6 @@ public sealed class RunRecordTests
         Assert.Equal("removed permanently", States(Read(world).GetProperty("lanes"), 3)[^1]);
     }
 
-    // Goal: the record contains every message with its times, as many as were sent and delivered, and the cause of each loss.
     [Fact]
     public void The_fate_of_every_message_is_recorded()
     {
@@ -95,7 +90,6 @@ public sealed class RunRecordTests
             i => Assert.InRange(messages.GetProperty("d")[i].GetInt64(), 100_000, 20_000_000));
     }
 
-    // Goal: the record contains the fields of an Append.
     [Fact]
     public void A_message_is_recorded_with_its_fields()
     {
@@ -124,8 +118,6 @@ public sealed class RunRecordTests
             && messages.GetProperty("n")[i].GetInt32() == 1);
     }
 
-    // Goal: the record contains each request with its server, its outcome and the time of the reply. The outcome can be
-    // acknowledged, refused, or lost with the server.
     [Fact]
     public void Requests_are_recorded_with_their_outcomes()
     {
@@ -148,8 +140,6 @@ public sealed class RunRecordTests
         Assert.Equal("a command of 3 bytes", TextAt(run, Column(requests, "x")[0]));
     }
 
-    // Goal: the record contains the actions of scripts, the events of servers, the pauses, and the end of the faults. A
-    // crash also ends a pause.
     [Fact]
     public void Notes_pauses_and_the_end_of_faults_are_recorded()
     {
@@ -173,7 +163,6 @@ public sealed class RunRecordTests
         Assert.Equal(crashed.Nanos, run.GetProperty("settled").GetInt64());
     }
 
-    // Goal: the record contains each strike of a fault with its name, and links its consequences to it. The run does not change.
     [Fact]
     public void Strikes_are_recorded_with_their_effects_and_change_nothing()
     {
@@ -199,8 +188,6 @@ public sealed class RunRecordTests
         Assert.Equal("partition", names[causes[split]]);
     }
 
-    // Goal: the record contains health, failure tolerance, votes and removals as the leader sees them, and also the
-    // times without a leader.
     [Fact]
     public void Health_and_membership_are_recorded()
     {
@@ -227,7 +214,6 @@ public sealed class RunRecordTests
         Assert.Equal("none", seen[^1]);
     }
 
-    // Goal: the record shows when a server applied an entry, and which request the entry belongs to.
     [Fact]
     public void Applied_entries_are_recorded()
     {
@@ -248,7 +234,6 @@ public sealed class RunRecordTests
             Enumerable.Range(0, 3).Select(server => indexes[Array.LastIndexOf(servers, server)]));
     }
 
-    // Goal: the record names the kind of each message, including those that are not part of Raft.
     [Fact]
     public void Messages_have_the_names_of_their_kinds()
     {
@@ -268,7 +253,6 @@ public sealed class RunRecordTests
         Assert.Equal(sent, Column(run.GetProperty("messages"), "k").Select(kind => kinds[kind][0].GetString()));
     }
 
-    // Goal: the record contains a violation with its checker, time and explanation.
     [Fact]
     public void A_violation_is_recorded()
     {
@@ -281,8 +265,6 @@ public sealed class RunRecordTests
         Assert.Equal(broken.Explanation, violation.GetProperty("text").GetString());
     }
 
-    // Goal: if a run is too long, the record keeps its last part, and the page stays below its limit. Each server
-    // starts there with the state that it had at that time.
     [Fact]
     public void The_beginning_of_a_long_run_is_omitted()
     {
@@ -305,7 +287,6 @@ public sealed class RunRecordTests
         Assert.Equal(world.Record.KeptFrom.Nanos, lanes.GetProperty("t")[0].GetInt64());
     }
 
-    // Goal: a record belongs to one world, and cannot be written without one.
     [Fact]
     public void A_record_belongs_to_one_world()
     {

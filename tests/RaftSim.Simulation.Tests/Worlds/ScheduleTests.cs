@@ -34,7 +34,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
     // Lets the cluster form before the faults start, because little would happen otherwise.
     private static IReadOnlyList<Step> Formed => [new(Verb.Run, 999, 0), new(Verb.Run, 999, 0)];
 
-    // Goal: no sequence of actions breaks a promise, and the cluster always recovers (dissertation §3.2, §3.6).
+    // No sequence of actions breaks a promise, and the cluster always recovers (dissertation §3.2, §3.6).
     [Fact]
     public void No_schedule_causes_a_violation()
     {
@@ -54,7 +54,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
         }
     }
 
-    // Goal: a defect is found and reduced to a short schedule, and the message shows how to reproduce it. This proves
+    // A defect is found and reduced to a short schedule, and the message shows how to reproduce it. This proves
     // that the test can fail.
     [Fact]
     public void A_defect_is_found_shrunk_and_reported_with_a_replay_command()

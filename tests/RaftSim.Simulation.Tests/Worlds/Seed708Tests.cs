@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>A failing run, reduced to the decisions that matter.</summary>
 public sealed class Seed708Tests
 {
-    // Goal: this failure does not return: no violations.
+    // Regression test for: no violations.
     [Fact]
     public void Seed_708_has_no_violation() =>
         SimWorld.Swarm(708, 3, FaultPlan.Of(FaultKind.Drop, FaultKind.Crash),

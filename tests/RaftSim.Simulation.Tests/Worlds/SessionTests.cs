@@ -8,7 +8,6 @@ public sealed class SessionTests
 {
     private static readonly Duration _lifetime = Duration.Seconds(20);
 
-    // Goal: if a caller repeats a command through another server, it gets the original result, and the command is applied once.
     [Fact]
     public void A_command_repeated_through_another_server_is_applied_once()
     {
@@ -24,8 +23,6 @@ public sealed class SessionTests
         world.AwaitTally(1);
     }
 
-    // Goal: if the leader is lost before it completes a command, the server that got the request continues with the
-    // next leader. The caller gets its result long before the deadline, and not an unknown outcome.
     [Fact]
     public void A_server_retries_automatically_when_the_leader_is_lost()
     {
@@ -44,8 +41,6 @@ public sealed class SessionTests
         world.AwaitTally(1);
     }
 
-    // Goal: if a leader is deposed, the next one applies the commands of its callers. They are sent all at once, not
-    // one by one as their places in the log are taken.
     [Fact]
     public void A_deposed_leader_continues_with_the_next_one()
     {
@@ -68,8 +63,6 @@ public sealed class SessionTests
         world.AwaitTally(100);
     }
 
-    // Goal: a command that was already sent to a leader waits for the next one until its deadline, even if that takes
-    // longer than an unsent command may wait.
     [Fact]
     public void A_command_that_was_already_sent_waits_for_a_leader_until_its_deadline()
     {
@@ -88,7 +81,6 @@ public sealed class SessionTests
         Assert.IsType<CommandReply>(request.Reply);
     }
 
-    // Goal: if a message to the leader is lost, it is sent again, even though the leader does not change.
     [Fact]
     public void A_lost_message_is_sent_again()
     {
@@ -107,8 +99,6 @@ public sealed class SessionTests
         Assert.True(request.AnsweredAt - request.AskedAt < Duration.Seconds(2), $"took {request.AnsweredAt - request.AskedAt}");
     }
 
-    // Goal: a session's command that may have been applied is never reported as refused. If the server stays isolated,
-    // the caller gets an unknown outcome.
     [Fact]
     public void A_command_that_was_already_sent_is_not_reported_as_refused()
     {
@@ -130,7 +120,6 @@ public sealed class SessionTests
         world.AwaitTally(1);
     }
 
-    // Goal: an unused session expires by the leaders' clocks. A command in it is not applied, and the caller gets the reason.
     [Fact]
     public void A_session_that_is_not_used_expires()
     {
@@ -153,7 +142,6 @@ public sealed class SessionTests
         world.AwaitTally(1);
     }
 
-    // Goal: sessions do not age while there is no leader, and a leader with a wall clock that is a year ahead expires none.
     [Fact]
     public void Neither_absent_leaders_nor_wall_clocks_expire_a_session()
     {
@@ -182,7 +170,7 @@ public sealed class SessionTests
         world.AwaitTally(3);
     }
 
-    // Goal: snapshots contain the sessions and their results, so a server that was restored from one applies no command
+    // Snapshots contain the sessions and their results, so a server that was restored from one applies no command
     // twice and gives the same replies.
     [Fact]
     public void Sessions_survive_in_snapshots()
@@ -213,7 +201,7 @@ public sealed class SessionTests
         world.AwaitTally(41);
     }
 
-    // Goal: a session expires even if leaders have changed or restarted, because the time under all leaders counts.
+    // A session expires even if leaders have changed or restarted, because the time under all leaders counts.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -242,7 +230,6 @@ public sealed class SessionTests
         world.Ask<DoneReply>(leader, new KeepSessionRequest(other));
     }
 
-    // Goal: a command that waits for an election is proposed only once, even if it arrives in the same step as the election.
     [Fact]
     public void A_command_that_waits_for_an_election_is_proposed_once()
     {
@@ -272,8 +259,8 @@ public sealed class SessionTests
         }
     }
 
-    // Goal: if a leader is too busy for a session's command, the command is sent again only occasionally, until there is room.
     [Fact]
+    [Extended]
     public void A_busy_leader_is_not_flooded_with_retries()
     {
         SimWorld world = new(seed: 60, servers: 3, new SimOptions { ApplyMean = Duration.Seconds(2) });
@@ -300,7 +287,7 @@ public sealed class SessionTests
             request.Reply is CommandReply or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown }, $"{request.Reply}"));
     }
 
-    // Goal: a leader is deposed while it handles a forwarded command, and later leads again. It then accepts the
+    // A leader is deposed while it handles a forwarded command, and later leads again. It then accepts the
     // command again, although it still waits for the first attempt.
     [Fact]
     public void A_leader_that_returns_gets_the_command_again()
@@ -328,7 +315,7 @@ public sealed class SessionTests
         world.AwaitTally(1);
     }
 
-    // Goal: a former leader that was restored from a snapshot cannot see which entry replaced its command, so it sends
+    // A former leader that was restored from a snapshot cannot see which entry replaced its command, so it sends
     // the command again.
     [Fact]
     public void A_command_that_a_snapshot_covers_is_sent_again()
@@ -355,7 +342,6 @@ public sealed class SessionTests
         world.AwaitTally(41);
     }
 
-    // Goal: invalid numbers and lifetimes of sessions are refused with the value and the rule.
     [Fact]
     public void An_invalid_value_is_refused_with_its_name()
     {

@@ -8,7 +8,6 @@ public sealed class SlowAnswerTests
 {
     private static readonly Duration _holdTime = Duration.Seconds(5);
 
-    // Goal: a query may take longer than a request waits for a leader, whichever server is asked.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -24,7 +23,6 @@ public sealed class SlowAnswerTests
         Assert.True(query.AnsweredAt > query.AskedAt + _holdTime);
     }
 
-    // Goal: a slow query is answered although the leader changes meanwhile.
     [Fact]
     public void A_slow_query_survives_a_change_of_leader()
     {
@@ -39,7 +37,6 @@ public sealed class SlowAnswerTests
         Assert.IsType<QueryReply>(query.Reply);
     }
 
-    // Goal: a query that takes too long fails for that reason. The cluster has a leader.
     [Theory]
     [InlineData(true, true, "the state machine has not answered within 10s")]
     [InlineData(false, true, "the state machine has not answered within 10s")]
@@ -60,7 +57,7 @@ public sealed class SlowAnswerTests
         Assert.Equal(reason, Assert.IsType<ErrorReply>(query.Reply).Text);
     }
 
-    // Goal: queries whose callers have given up still count, because the state machine has to answer them. So a queue that is
+    // Queries whose callers have given up still count, because the state machine has to answer them. So a queue that is
     // too long gets no longer.
     [Fact]
     public void An_overloaded_state_machine_refuses_further_queries()
@@ -79,7 +76,6 @@ public sealed class SlowAnswerTests
         Assert.Equal(ServerErrorKind.Busy, world.Ask<ErrorReply>(server, new QueryRequest(default)).Kind);
     }
 
-    // Goal: a copy of the state is kept while its caller waits for it, however long the state machine takes.
     [Fact]
     public void A_slow_copy_of_the_state_is_not_dropped()
     {
@@ -91,7 +87,6 @@ public sealed class SlowAnswerTests
         Assert.IsType<SavedPartReply>(copy.Reply);
     }
 
-    // Goal: a restore through a follower succeeds although the leader's state machine needs longer to check the state.
     [Fact]
     public void A_restore_waits_for_the_leaders_check()
     {

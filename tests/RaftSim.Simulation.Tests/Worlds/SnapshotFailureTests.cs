@@ -11,7 +11,6 @@ public sealed class SnapshotFailureTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
 
-    // Goal: a failed capture of a snapshot is reported and tried again later, and does no harm.
     [Fact]
     public void A_failed_capture_is_reported_and_tried_again()
     {
@@ -27,7 +26,6 @@ public sealed class SnapshotFailureTests
         Assert.Contains(listener.Texts, text => text.StartsWith("snapshot taken at index ", StringComparison.Ordinal));
     }
 
-    // Goal: if a state machine cannot restore a snapshot, its server gives up with that reason.
     [Fact]
     public void A_failed_restore_stops_the_server()
     {
@@ -53,8 +51,6 @@ public sealed class SnapshotFailureTests
             StringComparison.Ordinal);
     }
 
-    // Goal: a state machine may report a violation like a checker, even during a snapshot. The violation is not hidden,
-    // and names the state machine.
     [Fact]
     public void A_violation_in_a_snapshot_ends_the_run()
     {
@@ -65,7 +61,7 @@ public sealed class SnapshotFailureTests
         Assert.Equal(("ledger", "a page is missing"), (violation.Checker, violation.Explanation));
     }
 
-    // Goal: a snapshot with invalid content violates an invariant. A real server would try again or stop, but a world
+    // A snapshot with invalid content violates an invariant. A real server would try again or stop, but a world
     // reports the defect.
     [Fact]
     public void A_broken_invariant_in_a_snapshot_ends_the_run()

@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
@@ -11,7 +10,7 @@ public sealed class SnapshotScheduleTests
 
     private readonly Listener _listener = new();
 
-    // Goal: by default the log must be as large as the last snapshot, whose size a server also knows after a restart.
+    // By default the log must be as large as the last snapshot, whose size a server also knows after a restart.
     [Fact]
     public void Small_commands_cause_no_snapshot_of_a_large_state()
     {
@@ -29,7 +28,6 @@ public sealed class SnapshotScheduleTests
         Assert.Equal(2, _listener.Taken);
     }
 
-    // Goal: a threshold that is set applies whatever the size of the state, even if it equals the default.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -44,8 +42,6 @@ public sealed class SnapshotScheduleTests
         }
     }
 
-    // Goal: a follower catches up although many snapshots become due while it fetches one, and then snapshots continue. That
-    // holds even if many times the snapshot's size is written meanwhile.
     [Theory]
     [InlineData(8, 40_000)]
     [InlineData(20_000, 4_000_000)]
@@ -85,7 +81,7 @@ public sealed class SnapshotScheduleTests
         new(seed: 43, servers, new SimOptions
         {
             Checkers = [_listener],
-            StateMachine = () => new LargeMachine(stateBytes),
+            StateMachine = () => new StubStateMachine { SnapshotBytes = stateBytes },
             Configure = (_, options) => configure(options),
         });
 
@@ -97,14 +93,5 @@ public sealed class SnapshotScheduleTests
 
         public void Raised(int server, in ServerEvent raised) =>
             Taken += raised.Text.StartsWith("snapshot taken", StringComparison.Ordinal) ? 1 : 0;
-    }
-
-    private sealed class LargeMachine(int bytes) : SimpleStateMachine
-    {
-        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) { }
-
-        protected override void Save(IBufferWriter<byte> state) => state.Write(new byte[bytes]);
-
-        protected override void Load(ReadOnlyMemory<byte> state) { }
     }
 }

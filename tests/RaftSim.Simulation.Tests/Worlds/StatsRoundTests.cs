@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests the rounds in which a leader asks the other servers for their stats.</summary>
 public sealed class StatsRoundTests
 {
-    // Goal: a reply that a leader requested before a restart does not count as a reply to a later request (decision 5).
+    // A reply that a leader requested before a restart does not count as a reply to a later request (decision 5).
     [Fact]
     public void Two_incarnations_of_a_server_number_their_rounds_differently()
     {

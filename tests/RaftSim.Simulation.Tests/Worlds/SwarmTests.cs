@@ -15,9 +15,10 @@ public sealed class SwarmTests(ITestOutputHelper output)
     /// <summary>Every kind of fault in a swarm.</summary>
     public static TheoryData<FaultKind> Kinds => [.. FaultPlan.All.Kinds];
 
-    // Goal: no seed in the range breaks a promise. Every kind of fault strikes and much work is done, so the success is
+    // No seed in the range breaks a promise. Every kind of fault strikes and much work is done, so the success is
     // meaningful.
     [Fact]
+    [Extended]
     public void A_range_of_seeds_has_no_violation_under_every_fault()
     {
         long[] faults = new long[FaultCounts.Kinds.Length];
@@ -47,7 +48,6 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
     private static bool HaveAllStruck(long[] faults) => FaultPlan.All.Kinds.All(kind => faults[(int)kind] > 0);
 
-    // Goal: a cluster survives each kind of fault alone, and the fault strikes if it is requested.
     [Theory]
     [MemberData(nameof(Kinds))]
     public void Every_kind_of_fault_alone_is_survived(FaultKind kind)
@@ -58,7 +58,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         }
     }
 
-    // Goal: in a relay, leaders follow each other quickly, and entries of several terms are committed at once. Only an
+    // In a relay, leaders follow each other quickly, and entries of several terms are committed at once. Only an
     // entry of the current term may cause this (dissertation, figure 3.7).
     [Fact]
     public void In_a_relay_entries_of_several_terms_are_committed_at_once()
@@ -70,7 +70,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         Assert.True(result.Reached.Contains(SimState.ThreeTermsCommitted));
     }
 
-    // Goal: if the news of an election is delayed, there are two leaders at once. A server that is isolated while it
+    // If the news of an election is delayed, there are two leaders at once. A server that is isolated while it
     // tries to take over also returns with a newer term than the leader's.
     [Fact]
     public void Delayed_messages_lead_to_two_leaders()
@@ -84,7 +84,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         }
     }
 
-    // Goal: if a fault was requested by name but could not strike, the run fails instead of passing without a test.
+    // If a fault was requested by name but could not strike, the run fails instead of passing without a test.
     [Fact]
     public void A_requested_fault_that_never_occurs_fails_the_run()
     {
@@ -94,7 +94,6 @@ public sealed class SwarmTests(ITestOutputHelper output)
         Assert.Equal("bridge was requested, but never occurred within 20s", result.Violation.Explanation);
     }
 
-    // Goal: a fault that is requested by name strikes even if the other faults leave hardly any opportunity.
     [Fact]
     public void A_requested_fault_occurs_even_when_other_faults_leave_little_time()
     {
@@ -103,8 +102,6 @@ public sealed class SwarmTests(ITestOutputHelper output)
         Assert.All(plan.Kinds, kind => Assert.True(result.Faults[kind] > 0, $"{FaultCounts.NameOf(kind)} never struck"));
     }
 
-    // Goal: the properties of a world are described completely, and equally before and after the run, including the
-    // frequency of each fault.
     [Fact]
     public void A_world_describes_its_setup_before_it_runs()
     {
@@ -125,7 +122,6 @@ public sealed class SwarmTests(ITestOutputHelper output)
         Assert.Matches(", on average crash every (2|4|8|16)s, ", traits);
     }
 
-    // Goal: the worlds of a swarm have between a few and most kinds of faults, and exactly those that the plan selects.
     [Fact]
     public void Worlds_of_a_swarm_have_between_a_few_and_most_kinds_of_faults()
     {
@@ -142,7 +138,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
             kind => Assert.Equal(0, result.Faults[kind]));
     }
 
-    // Goal: without faults, every request of the workload is answered and one leader is enough. The second election is
+    // Without faults, every request of the workload is answered and one leader is enough. The second election is
     // the transfer after the run. The final requests of operators, which may replace that leader again, do not count.
     [Fact]
     public void Without_faults_everything_is_answered_under_one_leader()

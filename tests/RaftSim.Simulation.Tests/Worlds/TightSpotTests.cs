@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests that the fault <c>tight-spot</c> brings about the states that it is meant for.</summary>
 public sealed class TightSpotTests
 {
-    // Goal: a leader gives up with its own removal uncommitted, a snapshot replaces a longer log of a server that has led, and a
+    // A leader gives up with its own removal uncommitted, a snapshot replaces a longer log of a server that has led, and a
     // candidate receives a vote of an earlier term.
     [Fact]
     public void Half_a_removal_a_contradicted_tail_and_a_late_vote_are_reached()

@@ -9,8 +9,6 @@ public sealed class TraceTests
         FaultKind.Drop, FaultKind.Duplicate, FaultKind.LateCopy, FaultKind.CorruptFrame, FaultKind.ConnectionReset,
         FaultKind.Partition, FaultKind.CutLink, FaultKind.BulkStall, FaultKind.BurstLoss, FaultKind.Crash);
 
-    // Goal: the trace has a line for each lost or repeated message, with sender, receiver, kind and cause. The number
-    // of lines matches the counters, and the run is the same without a trace.
     [Fact]
     public void The_fate_of_a_message_is_traced_with_its_cause()
     {
@@ -34,6 +32,6 @@ public sealed class TraceTests
             fate => Assert.True(Count(fate) > 0, $"no message {fate}"));
 
         long Count(string fate) => Regex.Count(
-            text, $@"^\S+ s[0-2] -> s[0-2] [A-Z][A-Za-z]+ {fate}$", RegexOptions.Multiline, TimeSpan.FromMinutes(1));
+            text, $@"^\S+ s[0-2] -> s[0-2] [A-Z][A-Za-z]+ {fate}$", RegexOptions.Multiline);
     }
 }

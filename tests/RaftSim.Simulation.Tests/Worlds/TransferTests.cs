@@ -5,8 +5,6 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests requests to transfer leadership that meet other events.</summary>
 public sealed class TransferTests
 {
-    // Goal: a second transfer waits until the first one is over, even if the leader is paused when the first one times out.
-    // Both callers get a result soon.
     [Fact]
     public void A_second_transfer_does_not_replace_the_first()
     {

@@ -8,7 +8,6 @@ public sealed class WallClockTests
 {
     private static readonly Duration Hour = Duration.Seconds(3_600);
 
-    // Goal: after a leader's wall clock is corrected, the leader shows corrected times, and its cluster stays healthy.
     [Fact]
     public void A_running_server_follows_its_wall_clock()
     {
@@ -25,7 +24,7 @@ public sealed class WallClockTests
             before.Find(server.Server.Id)!.Health.StableSince + Hour, server.Health.StableSince));
     }
 
-    // Goal: a leader that corrects its times although its clock has not jumped is detected.
+    // A leader that corrects its times although its clock has not jumped is detected.
     [Fact]
     public void A_server_that_does_not_follow_its_wall_clock_is_detected()
     {

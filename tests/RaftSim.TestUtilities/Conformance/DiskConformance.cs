@@ -17,7 +17,6 @@ public abstract class DiskConformance
     /// <summary>Stops using the disk and opens the same folder again. Everything synced must still be there.</summary>
     protected abstract void Reopen();
 
-    // Goal: files are listed in ordinal order, whatever the order of their creation.
     [Fact]
     public void List_is_in_ordinal_order()
     {
@@ -29,11 +28,9 @@ public abstract class DiskConformance
         Assert.Equal(["C", "a", "a-10", "a-2", "b"], Names());
     }
 
-    // Goal: a new disk is empty.
     [Fact]
     public void List_of_an_empty_disk_is_empty() => Assert.Empty(Names());
 
-    // Goal: creating a file that exists fails and does not empty it.
     [Fact]
     public void Create_of_an_existing_file_fails()
     {
@@ -44,7 +41,6 @@ public abstract class DiskConformance
         Assert.Equal([1, 2, 3], Read(A, 0, 3));
     }
 
-    // Goal: a new file has no bytes.
     [Fact]
     public void Created_file_is_empty()
     {
@@ -54,7 +50,6 @@ public abstract class DiskConformance
         Assert.Empty(Read(A, 0, 16));
     }
 
-    // Goal: a read returns what was written, even across the boundary of two writes.
     [Fact]
     public void Read_returns_what_was_written()
     {
@@ -67,7 +62,6 @@ public abstract class DiskConformance
         Assert.Equal(8, Ok(new(2, DiskOpKind.Size, A)).Length);
     }
 
-    // Goal: a read past the end returns the number of bytes read and does not change the rest of the buffer.
     [Theory]
     [InlineData(0, 3)]
     [InlineData(2, 1)]
@@ -84,7 +78,6 @@ public abstract class DiskConformance
         Assert.All(buffer[expected..], value => Assert.Equal(9, value));
     }
 
-    // Goal: a write after the end of a file fills the gap with zeros.
     [Fact]
     public void A_write_past_the_end_leaves_zeros()
     {
@@ -94,7 +87,6 @@ public abstract class DiskConformance
         Assert.Equal([0, 0, 0, 0, 0, 1], Read(A, 0, 10));
     }
 
-    // Goal: preallocated space reads as zeros, keeps the existing content, and counts towards the length.
     [Fact]
     public void Preallocate_appends_zeros_to_the_existing_data()
     {
@@ -109,7 +101,6 @@ public abstract class DiskConformance
         Assert.DoesNotContain(all[2..], value => value != 0);
     }
 
-    // Goal: preallocation never shortens a file.
     [Fact]
     public void Preallocate_to_a_smaller_size_does_nothing()
     {
@@ -120,7 +111,6 @@ public abstract class DiskConformance
         Assert.Equal([1, 2, 3], Read(A, 0, 9));
     }
 
-    // Goal: bytes that were cut off do not return when the file grows again.
     [Fact]
     public void Truncate_discards_the_data_permanently()
     {
@@ -132,7 +122,6 @@ public abstract class DiskConformance
         Assert.Equal([1, 2, 0, 0], Read(A, 0, 9));
     }
 
-    // Goal: a rename keeps the contents and replaces an existing file of the new name.
     [Fact]
     public void Rename_replaces_the_target()
     {
@@ -146,7 +135,6 @@ public abstract class DiskConformance
         Assert.Equal([1], Read(B, 0, 9));
     }
 
-    // Goal: a renamed file can be written under its new name, and its old name is free again.
     [Fact]
     public void Renamed_file_is_written_under_its_new_name()
     {
@@ -161,7 +149,6 @@ public abstract class DiskConformance
         Assert.Equal([3], Read(A, 0, 9));
     }
 
-    // Goal: a deleted file no longer exists, and a new file of the same name is empty.
     [Fact]
     public void Deleted_file_is_gone()
     {
@@ -174,7 +161,6 @@ public abstract class DiskConformance
         Assert.Empty(Read(A, 0, 9));
     }
 
-    // Goal: a missing file has a different status from a disk failure.
     [Theory]
     [InlineData(DiskOpKind.Size)]
     [InlineData(DiskOpKind.Read)]
@@ -192,7 +178,6 @@ public abstract class DiskConformance
         Assert.Empty(Names());
     }
 
-    // Goal: completions arrive in the order of submission, including failures, each with its own ticket.
     [Fact]
     public void Completions_come_in_order()
     {
@@ -209,7 +194,6 @@ public abstract class DiskConformance
         Assert.Equal(2, completions[4].Length);
     }
 
-    // Goal: synced data and names still exist after the folder is closed and opened again.
     [Fact]
     public void Synced_data_survives_reopening()
     {

@@ -9,7 +9,6 @@ public abstract class StreamConformance
 {
     private static readonly TimeSpan SafetyNet = TimeSpan.FromSeconds(60);
 
-    // Goal: bytes written to one end are read at the other, in order, in both directions at the same time.
     [Fact]
     public async Task Bytes_arrive_in_order_both_ways()
     {
@@ -29,7 +28,6 @@ public abstract class StreamConformance
         Assert.Equal(back, await atNear.WaitAsync(SafetyNet));
     }
 
-    // Goal: streams between the same servers do not mix.
     [Fact]
     public async Task Streams_do_not_mix()
     {
@@ -45,7 +43,6 @@ public abstract class StreamConformance
         }
     }
 
-    // Goal: a server refuses streams before it begins to accept them and after it has stopped.
     [Fact]
     public async Task Streams_are_refused_without_a_listener()
     {
@@ -58,7 +55,6 @@ public abstract class StreamConformance
         await Assert.ThrowsAsync<IOException>(() => a.Streams.OpenStreamAsync(b.Address).WaitAsync(SafetyNet));
     }
 
-    // Goal: opening a stream to an address without a listener fails instead of waiting.
     [Fact]
     public async Task Connecting_to_an_unused_address_is_an_error()
     {
@@ -72,7 +68,6 @@ public abstract class StreamConformance
         await Assert.ThrowsAsync<IOException>(() => a.Streams.OpenStreamAsync(gone).WaitAsync(SafetyNet));
     }
 
-    // Goal: a reader sees the end of the stream when the other end or its transport is disposed.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -13,7 +13,6 @@ public abstract class TransportConformance
 
     public static TheoryData<Lane> Lanes => [.. Enum.GetValues<Lane>()];
 
-    // Goal: a message reaches the server to which it is addressed, and no other.
     [Theory]
     [MemberData(nameof(Lanes))]
     public async Task Message_reaches_the_addressed_server_only(Lane lane)
@@ -30,7 +29,7 @@ public abstract class TransportConformance
         Assert.Equal(0, a.Count);
     }
 
-    // Goal: messages of one lane arrive in order. Raft's pipelining needs this for its speed (dissertation §10.2.1).
+    // Messages of one lane arrive in order. Raft's pipelining needs this for its speed (dissertation §10.2.1).
     [Theory]
     [MemberData(nameof(Lanes))]
     public async Task Lane_keeps_the_order(Lane lane)
@@ -49,7 +48,6 @@ public abstract class TransportConformance
         Assert.Equal(Enumerable.Range(0, Count + 1).Select(i => (ulong)i), Rounds(b));
     }
 
-    // Goal: a transport never changes a message, whatever its kind.
     [Theory]
     [MemberData(nameof(Kinds))]
     public async Task Envelope_arrives_unchanged(ServerMessageKind kind)
@@ -66,7 +64,7 @@ public abstract class TransportConformance
         }
     }
 
-    // Goal: a server can send a message to itself, as a leader without other servers does.
+    // A server can send a message to itself, as a leader without other servers does.
     [Fact]
     public async Task Message_to_oneself_arrives()
     {
@@ -77,8 +75,6 @@ public abstract class TransportConformance
         Assert.Equal([7UL], Rounds(a));
     }
 
-    // Goal: a message to an address without a server does no harm. Nothing throws, the message arrives nowhere, and
-    // other servers still get theirs.
     [Theory]
     [InlineData(null)]
     [InlineData("")]
@@ -102,7 +98,6 @@ public abstract class TransportConformance
         Assert.Equal(0, a.Count);
     }
 
-    // Goal: entries of the maximum size arrive, and a receiver that is busy with them still receives heartbeats.
     [Fact]
     public async Task Bulk_does_not_delay_control()
     {
@@ -123,7 +118,6 @@ public abstract class TransportConformance
         Assert.Equal(ValueText.Of(large), ValueText.Of(arrived.Message));
     }
 
-    // Goal: messages to a stuck or stopped server do not accumulate. Sending is refused, and never waits.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -158,7 +152,6 @@ public abstract class TransportConformance
         b.Release();
     }
 
-    // Goal: messages reach a server again after it comes back, without any action by the caller.
     [Theory]
     [MemberData(nameof(Lanes))]
     public async Task Messages_flow_again_when_the_receiver_comes_back(Lane lane)
@@ -183,7 +176,6 @@ public abstract class TransportConformance
         Assert.Equal(rounds.Order(), rounds);
     }
 
-    // Goal: many servers can send to one at the same time, and the messages of each arrive in order.
     [Fact]
     public async Task Many_senders_reach_one_receiver()
     {

@@ -68,7 +68,7 @@ public sealed record ShrunkRun
             /// <summary>A failing run, reduced to the decisions that matter.</summary>
             public sealed class Seed{{Scenario.Seed}}Tests
             {
-                // Goal: this failure does not return: {{Short}}.
+                // Regression test for: {{Short}}.
                 [Fact]
                 public void Seed_{{Scenario.Seed}}_has_no_violation() =>
                     {{Code()}}

@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §10.2: writing to the disk in parallel, batching and pipelining.</summary>
 public sealed class Section10_2Tests
 {
-    // Goal: a leader sends entries while its own disk still writes them, and counts itself only after the write is
+    // A leader sends entries while its own disk still writes them, and counts itself only after the write is
     // complete. §10.2.1.
     [Fact]
     public void A_leader_writes_and_sends_in_parallel()
@@ -22,7 +22,7 @@ public sealed class Section10_2Tests
         Assert.Equal(3UL, leader.Status.Commit.Value);
     }
 
-    // Goal: an entry can be committed and applied before it is on the leader's own disk, because a majority of the
+    // An entry can be committed and applied before it is on the leader's own disk, because a majority of the
     // others suffices. §10.2.1.
     [Fact]
     public void An_entry_commits_without_the_leaders_disk()
@@ -37,7 +37,7 @@ public sealed class Section10_2Tests
         Assert.Equal(3UL, leader.Committed[^1].Index.Value);
     }
 
-    // Goal: a leader sends Appends without waiting for answers until the window is full, and answers free the window
+    // A leader sends Appends without waiting for answers until the window is full, and answers free the window
     // again. §10.2.1.
     [Fact]
     public void Appends_are_pipelined_within_a_window()
@@ -55,7 +55,7 @@ public sealed class Section10_2Tests
         Assert.Equal([5UL], leader.TakeSent().Where(m => m.To == TestCluster.Id(2)).Select(m => m.Index.Value));
     }
 
-    // Goal: proposals made between two rounds share one Append and one write. §10.2.2, batching.
+    // Proposals made between two rounds share one Append and one write. §10.2.2, batching.
     [Fact]
     public void Proposals_of_one_round_share_an_append_and_a_write()
     {
@@ -71,7 +71,7 @@ public sealed class Section10_2Tests
         Assert.Equal(1, leader.WritesUnderWay);
     }
 
-    // Goal: the size of an Append is limited by entries and by bytes, but it always has room for one entry. §10.2.2.
+    // The size of an Append is limited by entries and by bytes, but it always has room for one entry. §10.2.2.
     [Theory]
     [InlineData(4, 1 << 20, new[] { 4, 4, 2 })]
     [InlineData(100, 25, new[] { 2, 2, 2, 2, 2 })]
@@ -85,7 +85,6 @@ public sealed class Section10_2Tests
         Assert.Equal(expected, leader.TakeSent().Where(m => m.To == TestCluster.Id(2)).Select(m => m.Entries.Length));
     }
 
-    // Goal: a leader refuses a proposal that exceeds the limit of uncommitted entries, and appends none of it.
     [Fact]
     public void Too_many_waiting_entries_are_refused()
     {
@@ -101,7 +100,6 @@ public sealed class Section10_2Tests
         Assert.True(leader.Propose(1).IsAccepted);
     }
 
-    // Goal: few but large commands are refused, too, once a GiB of them waits. Each one that is applied makes room for another.
     [Fact]
     public void Too_many_waiting_bytes_are_refused()
     {
@@ -119,7 +117,6 @@ public sealed class Section10_2Tests
         Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
     }
 
-    // Goal: commands that another leader has overwritten no longer count when this server leads again.
     [Fact]
     public void Overwritten_commands_no_longer_wait()
     {
@@ -139,7 +136,7 @@ public sealed class Section10_2Tests
         Assert.True(server.Propose(1).IsAccepted);
     }
 
-    // Goal: entries that are committed, but not applied yet, count towards that limit. Otherwise a slow state machine would fill
+    // Entries that are committed, but not applied yet, count towards that limit. Otherwise a slow state machine would fill
     // the memory.
     [Fact]
     public void Entries_that_wait_for_the_state_machine_count()
@@ -157,7 +154,7 @@ public sealed class Section10_2Tests
         Assert.True(leader.Node.Propose(new Proposal[3], leader.Now).IsAccepted);
     }
 
-    // Goal: a leader stops sending entries to an unreachable server, and resumes at the next message from it. §10.2.1.
+    // A leader stops sending entries to an unreachable server, and resumes at the next message from it. §10.2.1.
     [Fact]
     public void An_unreachable_server_is_probed_after_its_next_sign_of_life()
     {
@@ -192,7 +189,7 @@ public sealed class Section10_2Tests
         return server;
     }
 
-    // Goal: a leader that saves messages sends the commit index with the next heartbeat, and immediately to a server that
+    // A leader that saves messages sends the commit index with the next heartbeat, and immediately to a server that
     // waits for it. §10.2.
     [Fact]
     public void A_commit_index_can_wait_for_the_next_heartbeat()

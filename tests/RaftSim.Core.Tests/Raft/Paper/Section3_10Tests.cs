@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §3.10: leadership transfer.</summary>
 public sealed class Section3_10Tests
 {
-    // Goal: the named server becomes the leader of the next term without waiting for an election timeout. §3.10.
+    // The named server becomes the leader of the next term without waiting for an election timeout. §3.10.
     [Fact]
     public void Leadership_moves_to_the_named_voter_at_once()
     {
@@ -25,7 +25,7 @@ public sealed class Section3_10Tests
         Assert.True(leader.Status.TransferTarget.IsNone);
     }
 
-    // Goal: a target that lags first receives the missing entries and only then the request to campaign. §3.10, steps 2
+    // A target that lags first receives the missing entries and only then the request to campaign. §3.10, steps 2
     // and 3.
     [Fact]
     public void A_target_that_lags_is_brought_up_to_date_first()
@@ -46,7 +46,7 @@ public sealed class Section3_10Tests
         Assert.True(cluster[3].Status.LastIndex > last.First);
     }
 
-    // Goal: during a transfer a leader accepts nothing that would keep the target from catching up. §3.10, step 1.
+    // During a transfer a leader accepts nothing that would keep the target from catching up. §3.10, step 1.
     [Fact]
     public void No_proposal_is_accepted_during_a_transfer()
     {
@@ -62,7 +62,7 @@ public sealed class Section3_10Tests
         Assert.Equal((ProposeResult.TransferInProgress, TestCluster.Id(3)), (second.Result, second.Server));
     }
 
-    // Goal: an unsuccessful transfer ends after one election timeout, and the leader continues. §3.10.
+    // An unsuccessful transfer ends after one election timeout, and the leader continues. §3.10.
     [Fact]
     public void A_transfer_that_fails_ends_after_an_election_timeout()
     {
@@ -83,7 +83,7 @@ public sealed class Section3_10Tests
         Assert.True(Transfer(leader, 2).IsAccepted);
     }
 
-    // Goal: a lost message does not end a transfer. The leader repeats it when the target next answers a heartbeat.
+    // A lost message does not end a transfer. The leader repeats it when the target next answers a heartbeat.
     // §3.10.
     [Fact]
     public void TimeoutNow_is_sent_again_when_it_was_lost()
@@ -98,7 +98,7 @@ public sealed class Section3_10Tests
         Assert.Equal(cluster[2], cluster.Leader);
     }
 
-    // Goal: late heartbeats of the old leader do not stop the target. In hashicorp/raft and in canonical/raft issue 203
+    // Late heartbeats of the old leader do not stop the target. In hashicorp/raft and in canonical/raft issue 203
     // they did, because the target began with a pre-vote.
     [Fact]
     public void A_late_heartbeat_does_not_stop_the_campaign_of_the_target()
@@ -114,7 +114,7 @@ public sealed class Section3_10Tests
             server.TakeSent().Where(m => m.Kind == RaftMessageKind.Vote), m => Assert.True(m.IsTransfer));
     }
 
-    // Goal: a target that loses its election follows the winner immediately, although it had another leader before.
+    // A target that loses its election follows the winner immediately, although it had another leader before.
     // §3.10, §3.4.
     [Fact]
     public void A_target_that_loses_follows_the_winner()
@@ -128,7 +128,7 @@ public sealed class Section3_10Tests
         Assert.Equal((RaftRole.Follower, TestCluster.Id(3)), (server.Status.Role, server.Status.Leader));
     }
 
-    // Goal: servers that still hear from the leader vote only in an election that the leader itself has requested.
+    // Servers that still hear from the leader vote only in an election that the leader itself has requested.
     // §4.2.3.
     [Fact]
     public void While_the_leader_is_alive_only_an_election_that_it_requested_gets_votes()
@@ -148,7 +148,7 @@ public sealed class Section3_10Tests
         Assert.Equal((RaftMessageKind.VoteReply, false, 3UL), (reply.Kind, reply.Reject, reply.Term.Value));
     }
 
-    // Goal: only the leader of the present term can ask a server to campaign, and only if that server has a vote.
+    // Only the leader of the present term can ask a server to campaign, and only if that server has a vote.
     // §3.10.
     [Fact]
     public void Only_the_leader_of_the_term_can_hand_over()
@@ -164,7 +164,7 @@ public sealed class Section3_10Tests
         Assert.Equal((RaftRole.Follower, 3UL), (server.Status.Role, server.Status.Term.Value));
     }
 
-    // Goal: a refused transfer returns the reason and starts nothing. §3.10.
+    // A refused transfer returns the reason and starts nothing. §3.10.
     [Fact]
     public void An_impossible_transfer_is_refused()
     {
@@ -181,7 +181,7 @@ public sealed class Section3_10Tests
         Assert.Equal(ProposeResult.NoSuccessor, alone.Elect(1).Node.TransferLeadership(null, alone.Now).Result);
     }
 
-    // Goal: if no target is named, the leader chooses the reachable voter with the longest log. §3.10.
+    // If no target is named, the leader chooses the reachable voter with the longest log. §3.10.
     [Fact]
     public void Without_a_target_the_voter_with_the_longest_log_takes_over()
     {
@@ -200,7 +200,7 @@ public sealed class Section3_10Tests
         Assert.Equal(cluster[3], cluster.Leader);
     }
 
-    // Goal: a leader that removes itself hands over leadership, so the cluster does not wait for an election timeout.
+    // A leader that removes itself hands over leadership, so the cluster does not wait for an election timeout.
     // §4.2.2.
     [Fact]
     public void A_leader_that_removed_itself_hands_over()

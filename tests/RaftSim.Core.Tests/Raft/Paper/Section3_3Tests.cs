@@ -7,7 +7,7 @@ public sealed class Section3_3Tests
 {
     public static TheoryData<RaftRole> Roles => [RaftRole.Follower, RaftRole.PreCandidate, RaftRole.Candidate, RaftRole.Leader];
 
-    // Goal: a server that sees a larger term adopts it, and a candidate or leader becomes a follower. §3.3.
+    // A server that sees a larger term adopts it, and a candidate or leader becomes a follower. §3.3.
     [Theory]
     [MemberData(nameof(Roles))]
     public void A_newer_term_makes_every_server_a_follower(RaftRole role)
@@ -20,7 +20,7 @@ public sealed class Section3_3Tests
         Assert.Equal((TestCluster.Id(2), default), (server.Status.Leader, server.Status.Vote));
     }
 
-    // Goal: a server refuses a request with an old term, answers with the current one, and changes nothing. §3.3.
+    // A server refuses a request with an old term, answers with the current one, and changes nothing. §3.3.
     [Theory]
     [MemberData(nameof(Roles))]
     public void An_old_term_is_refused_with_the_current_one(RaftRole role)
@@ -45,7 +45,7 @@ public sealed class Section3_3Tests
         Assert.Equal(before, server.Status);
     }
 
-    // Goal: a stale leader learns of a newer term from a reply and steps down. §3.3.
+    // A stale leader learns of a newer term from a reply and steps down. §3.3.
     [Theory]
     [InlineData(RaftMessageKind.AppendReply)]
     [InlineData(RaftMessageKind.HeartbeatReply)]
@@ -59,7 +59,7 @@ public sealed class Section3_3Tests
         Assert.True(server.Status.Leader.IsNone);
     }
 
-    // Goal: a server sends no message with a new term before that term is durable. §3.3 with figure 3.1, persistent
+    // A server sends no message with a new term before that term is durable. §3.3 with figure 3.1, persistent
     // state.
     [Fact]
     public void A_new_term_is_sent_only_when_it_is_durable()
@@ -76,7 +76,7 @@ public sealed class Section3_3Tests
         Assert.All(replies, r => Assert.Equal(7UL, r.Term.Value));
     }
 
-    // Goal: a server ignores a term so large that no cluster reaches it. Adopting it would make the server useless.
+    // A server ignores a term so large that no cluster reaches it. Adopting it would make the server useless.
     // §3.3.
     [Fact]
     public void An_absurd_term_is_ignored()

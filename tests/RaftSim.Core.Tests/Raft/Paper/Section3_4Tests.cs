@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §3.4: leader election.</summary>
 public sealed class Section3_4Tests
 {
-    // Goal: a server starts as a follower and knows no leader. §3.4.
+    // A server starts as a follower and knows no leader. §3.4.
     [Fact]
     public void A_server_starts_as_a_follower()
     {
@@ -16,7 +16,7 @@ public sealed class Section3_4Tests
         Assert.Null(status.LeaderContact);
     }
 
-    // Goal: election timeouts are random in [T, 2T) and spread over the whole range. §3.4.
+    // Election timeouts are random in [T, 2T) and spread over the whole range. §3.4.
     [Fact]
     public void Election_timeouts_are_random_between_once_and_twice_the_shortest()
     {
@@ -34,7 +34,7 @@ public sealed class Section3_4Tests
         Assert.True(timeouts.Distinct().Count() > 490);
     }
 
-    // Goal: a server stays a follower while it hears from a leader. §3.4.
+    // A server stays a follower while it hears from a leader. §3.4.
     [Fact]
     public void Heartbeats_keep_a_follower_from_campaigning()
     {
@@ -48,7 +48,7 @@ public sealed class Section3_4Tests
         Assert.Equal((RaftRole.Follower, 1UL), (server.Status.Role, server.Status.Term.Value));
     }
 
-    // Goal: ticks before the deadline change nothing. §3.4.
+    // Ticks before the deadline change nothing. §3.4.
     [Fact]
     public void Early_ticks_are_harmless()
     {
@@ -61,7 +61,7 @@ public sealed class Section3_4Tests
         Assert.Equal(deadline, server.Node.NextDeadline);
     }
 
-    // Goal: a candidate increments its term, votes for itself, and sends all other voters a request with the end of its
+    // A candidate increments its term, votes for itself, and sends all other voters a request with the end of its
     // log. §3.4, §3.6.1.
     [Fact]
     public void A_candidate_asks_all_other_voters_in_a_new_term()
@@ -78,7 +78,7 @@ public sealed class Section3_4Tests
             (RaftMessageKind.Vote, 4UL, 3UL, 3UL), (r.Kind, r.Term.Value, r.Index.Value, r.LogTerm.Value)));
     }
 
-    // Goal: a candidate asks for votes only after its own vote is durable. §3.4, figure 3.1.
+    // A candidate asks for votes only after its own vote is durable. §3.4, figure 3.1.
     [Fact]
     public void A_candidate_asks_only_when_its_own_vote_is_durable()
     {
@@ -92,7 +92,7 @@ public sealed class Section3_4Tests
         Assert.Equal(new HardState(new Term(2), Lone.Self), server.DiskHardState);
     }
 
-    // Goal: a candidate becomes leader with the votes of a majority, including its own, and not with fewer. §3.4.
+    // A candidate becomes leader with the votes of a majority, including its own, and not with fewer. §3.4.
     [Theory]
     [InlineData(3, 1)]
     [InlineData(4, 2)]
@@ -112,7 +112,7 @@ public sealed class Section3_4Tests
         Assert.Equal((RaftRole.Leader, Lone.Self), (server.Status.Role, server.Status.Leader));
     }
 
-    // Goal: repeated replies and replies of servers that are not voters do not count. §3.4.
+    // Repeated replies and replies of servers that are not voters do not count. §3.4.
     [Fact]
     public void Each_voter_counts_once()
     {
@@ -128,7 +128,7 @@ public sealed class Section3_4Tests
         Assert.Equal(RaftRole.Leader, server.Status.Role);
     }
 
-    // Goal: a vote given in an earlier term does not count in a later one. §3.4.
+    // A vote given in an earlier term does not count in a later one. §3.4.
     [Fact]
     public void Votes_of_an_old_term_are_not_counted()
     {
@@ -144,7 +144,7 @@ public sealed class Section3_4Tests
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
     }
 
-    // Goal: a single voter elects itself, but only after its vote is durable. §3.4.
+    // A single voter elects itself, but only after its vote is durable. §3.4.
     [Fact]
     public void A_single_voter_elects_itself_when_its_vote_is_durable()
     {
@@ -159,7 +159,7 @@ public sealed class Section3_4Tests
         Assert.Equal(2UL, server.Status.Commit.Value);
     }
 
-    // Goal: a server votes for at most one candidate in a term, the first that asks. §3.4.
+    // A server votes for at most one candidate in a term, the first that asks. §3.4.
     [Fact]
     public void Follower_grants_one_vote_per_term()
     {
@@ -176,7 +176,7 @@ public sealed class Section3_4Tests
         Assert.Equal(TestCluster.Id(2), server.Status.Vote);
     }
 
-    // Goal: a server answers with its vote only after the vote is durable, and remembers it after a crash. §3.4, figure
+    // A server answers with its vote only after the vote is durable, and remembers it after a crash. §3.4, figure
     // 3.1.
     [Fact]
     public void A_vote_waits_for_the_disk_and_survives_a_crash()
@@ -193,7 +193,7 @@ public sealed class Section3_4Tests
         Assert.Equal([(TestCluster.Id(3), true), (TestCluster.Id(2), false)], server.TakeSent().Select(m => (m.To, m.Reject)));
     }
 
-    // Goal: granting a vote restarts the server's own election timer, and refusing one does not. §3.4.
+    // Granting a vote restarts the server's own election timer, and refusing one does not. §3.4.
     [Fact]
     public void Granting_a_vote_resets_the_election_timer_and_refusing_does_not()
     {
@@ -208,7 +208,7 @@ public sealed class Section3_4Tests
         Assert.True(server.Node.NextDeadline >= server.Now + TestCluster.ElectionTimeout);
     }
 
-    // Goal: a candidate that hears from the leader of its term follows it. §3.4.
+    // A candidate that hears from the leader of its term follows it. §3.4.
     [Fact]
     public void A_candidate_follows_the_leader_of_its_term()
     {
@@ -222,7 +222,7 @@ public sealed class Section3_4Tests
         Assert.Equal(Lone.Self, server.Status.Vote);
     }
 
-    // Goal: a candidate without a majority tries again after another timeout. §3.4, split votes.
+    // A candidate without a majority tries again after another timeout. §3.4, split votes.
     [Fact]
     public void A_split_vote_is_followed_by_another_election()
     {
@@ -238,7 +238,7 @@ public sealed class Section3_4Tests
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
     }
 
-    // Goal: a server ignores a second leader of the same term, because there cannot be two. Figure 3.2.
+    // A server ignores a second leader of the same term, because there cannot be two. Figure 3.2.
     [Fact]
     public void A_second_leader_of_the_same_term_is_ignored()
     {
@@ -252,7 +252,7 @@ public sealed class Section3_4Tests
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
     }
 
-    // Goal: a server without a configuration sends nothing, and follows the first leader that contacts it. §3.4, §4.4.
+    // A server without a configuration sends nothing, and follows the first leader that contacts it. §3.4, §4.4.
     [Fact]
     public void A_server_without_a_configuration_waits_and_follows()
     {

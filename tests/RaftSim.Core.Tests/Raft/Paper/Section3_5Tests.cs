@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §3.5: log replication.</summary>
 public sealed class Section3_5Tests
 {
-    // Goal: a leader appends a command to its log and sends it to all others, with the index and term of the entry
+    // A leader appends a command to its log and sends it to all others, with the index and term of the entry
     // before it. §3.5.
     [Fact]
     public void A_leader_appends_and_sends_to_all()
@@ -21,7 +21,7 @@ public sealed class Section3_5Tests
             (RaftMessageKind.Append, 2UL, 2UL, 2UL), (m.Kind, m.Index.Value, m.LogTerm.Value, Lone.TermsOf(m).Single())));
     }
 
-    // Goal: an entry is committed once a majority stores it, and the next message carries the new commit index. §3.5.
+    // An entry is committed once a majority stores it, and the next message carries the new commit index. §3.5.
     [Fact]
     public void An_entry_is_committed_when_a_majority_stores_it()
     {
@@ -38,7 +38,7 @@ public sealed class Section3_5Tests
         Assert.Contains(server.TakeSent(), m => m.To == TestCluster.Id(2) && m.Commit.Value == 3);
     }
 
-    // Goal: a follower applies the entries that the leader has committed, in log order. §3.5.
+    // A follower applies the entries that the leader has committed, in log order. §3.5.
     [Fact]
     public void A_follower_applies_committed_entries_in_order()
     {
@@ -52,7 +52,7 @@ public sealed class Section3_5Tests
         Assert.Equal(4UL, server.Status.Applied.Value);
     }
 
-    // Goal: a follower refuses entries if the one before them is missing or of another term. §3.5, consistency check.
+    // A follower refuses entries if the one before them is missing or of another term. §3.5, consistency check.
     [Theory]
     [InlineData(4, 2, 3, 2)] // The index is after the end of the log, so the hint is the last entry.
     [InlineData(3, 3, 3, 2)] // An older entry is there, so the hint is that very entry.
@@ -69,7 +69,7 @@ public sealed class Section3_5Tests
         Assert.Equal([1UL, 1UL, 2UL], server.LogTerms);
     }
 
-    // Goal: a conflicting entry is deleted, and with it all that follow. §3.5, figure 3.7.
+    // A conflicting entry is deleted, and with it all that follow. §3.5, figure 3.7.
     [Theory]
     [InlineData(3, 1, new ulong[] { 4 }, new ulong[] { 1, 1, 1, 4 })]
     [InlineData(1, 1, new ulong[] { 4, 4 }, new ulong[] { 1, 4, 4 })]
@@ -86,7 +86,7 @@ public sealed class Section3_5Tests
         Assert.Equal((ulong)expected.Length, Assert.Single(server.TakeSent()).Index.Value);
     }
 
-    // Goal: an Append that arrives after a longer one does not shorten the log. §3.5.
+    // An Append that arrives after a longer one does not shorten the log. §3.5.
     [Fact]
     public void An_overtaken_append_does_not_truncate()
     {
@@ -101,7 +101,7 @@ public sealed class Section3_5Tests
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);
     }
 
-    // Goal: a follower acknowledges only entries that the message has shown to match, even if its log contains more.
+    // A follower acknowledges only entries that the message has shown to match, even if its log contains more.
     // Figure 3.1.
     [Fact]
     public void A_follower_acknowledges_and_commits_only_what_matched()
@@ -115,7 +115,7 @@ public sealed class Section3_5Tests
         Assert.Equal(2UL, server.Status.Commit.Value);
     }
 
-    // Goal: a heartbeat commits no entries that the follower does not have. §3.5.
+    // A heartbeat commits no entries that the follower does not have. §3.5.
     [Fact]
     public void A_heartbeat_commits_no_further_than_the_log()
     {
@@ -127,7 +127,7 @@ public sealed class Section3_5Tests
         Assert.Equal(2UL, server.Status.Commit.Value);
     }
 
-    // Goal: a heartbeat carries the commit index only up to the entry that is known to match on the follower. §3.5.
+    // A heartbeat carries the commit index only up to the entry that is known to match on the follower. §3.5.
     [Fact]
     public void Heartbeats_carry_the_commit_index_only_up_to_the_match()
     {
@@ -140,7 +140,7 @@ public sealed class Section3_5Tests
         Assert.Equal([(TestCluster.Id(2), 2UL), (TestCluster.Id(3), 0UL)], beats.Select(m => (m.To, m.Commit.Value)));
     }
 
-    // Goal: an acknowledgement waits for the disk, even if its Append contained nothing new. §3.5 with figure 3.1.
+    // An acknowledgement waits for the disk, even if its Append contained nothing new. §3.5 with figure 3.1.
     [Fact]
     public void A_repeated_append_is_acknowledged_only_when_the_first_one_is_durable()
     {
@@ -156,7 +156,7 @@ public sealed class Section3_5Tests
         Assert.All(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Index.Value)));
     }
 
-    // Goal: a follower answers a heartbeat while entries still wait for the disk, because the answer does not cover
+    // A follower answers a heartbeat while entries still wait for the disk, because the answer does not cover
     // them. §3.5.
     [Fact]
     public void A_heartbeat_does_not_wait_for_entries()
@@ -169,7 +169,7 @@ public sealed class Section3_5Tests
         Assert.Equal(RaftMessageKind.HeartbeatReply, Assert.Single(server.TakeSent()).Kind);
     }
 
-    // Goal: the follower logs (a) to (f) of figure 3.6 all converge to the leader's, and each refusal skips a whole
+    // The follower logs (a) to (f) of figure 3.6 all converge to the leader's, and each refusal skips a whole
     // term. §3.5.
     [Theory]
     [InlineData(new ulong[] { 1, 1, 1, 4, 4, 5, 5, 6, 6 }, 1)]
@@ -201,7 +201,7 @@ public sealed class Section3_5Tests
         Assert.Equal(rejectionsExpected, rejections);
     }
 
-    // Goal: a lost request or answer is repeated until it arrives. §3.5, "retries indefinitely".
+    // A lost request or answer is repeated until it arrives. §3.5, "retries indefinitely".
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -221,7 +221,7 @@ public sealed class Section3_5Tests
         Assert.Equal(leader.Status.Commit, cluster[3].Status.Commit);
     }
 
-    // Goal: a server drops entries that only a faulty leader would send: with a gap, out of order, or of a newer term
+    // A server drops entries that only a faulty leader would send: with a gap, out of order, or of a newer term
     // than the message. §3.5.
     [Fact]
     public void Entries_that_no_leader_would_send_are_dropped()
@@ -250,7 +250,7 @@ public sealed class Section3_5Tests
         Assert.Equal([1UL, 2UL, 3UL], server.LogTerms);
     }
 
-    // Goal: a leader ignores replies that no correct follower would send. §3.5.
+    // A leader ignores replies that no correct follower would send. §3.5.
     [Fact]
     public void Replies_that_no_follower_would_send_are_dropped()
     {
@@ -271,7 +271,7 @@ public sealed class Section3_5Tests
         Assert.Equal(RaftRole.Leader, server.Status.Role);
     }
 
-    // Goal: only the leader accepts proposals. Other servers refuse them and name the leader if they know it. §3.5.
+    // Only the leader accepts proposals. Other servers refuse them and name the leader if they know it. §3.5.
     [Fact]
     public void Only_the_leader_accepts_proposals()
     {

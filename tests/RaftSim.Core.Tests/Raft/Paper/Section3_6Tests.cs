@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §3.6: safety.</summary>
 public sealed class Section3_6Tests
 {
-    // Goal: a voter votes only for a candidate with a log at least as up to date as its own: the later last term wins,
+    // A voter votes only for a candidate with a log at least as up to date as its own: the later last term wins,
     // then the longer log. §3.6.1.
     [Theory]
     [InlineData(3, 2, true)]
@@ -26,7 +26,7 @@ public sealed class Section3_6Tests
         Assert.Equal(isGranted ? TestCluster.Id(2) : default, voter.Status.Vote);
     }
 
-    // Goal: an entry of an earlier term is not committed by counting replicas, but with the first entry of the current
+    // An entry of an earlier term is not committed by counting replicas, but with the first entry of the current
     // term. §3.6.2.
     [Fact]
     public void Entries_of_earlier_terms_commit_only_with_one_of_the_current_term()
@@ -44,7 +44,7 @@ public sealed class Section3_6Tests
         Assert.Equal([1UL, 2UL, 3UL, 4UL], leader.Committed.Select(e => e.Index.Value));
     }
 
-    // Goal: the schedule of figure 3.8 loses no committed entry. In (c) the old entry is on three of five servers but
+    // The schedule of figure 3.8 loses no committed entry. In (c) the old entry is on three of five servers but
     // does not count as committed, so (d) may overwrite it. §3.6.2.
     [Fact]
     public void The_schedule_of_figure_3_8_commits_nothing_that_is_lost()
@@ -94,7 +94,7 @@ public sealed class Section3_6Tests
         Assert.All(cluster.Servers.Values.Where(s => s != s1), s => Assert.Equal(cluster[5].Committed, s.Committed));
     }
 
-    // Goal: a new leader has all committed entries. §3.6.3, Leader Completeness.
+    // A new leader has all committed entries. §3.6.3, Leader Completeness.
     [Fact]
     public void A_new_leader_has_all_committed_entries()
     {

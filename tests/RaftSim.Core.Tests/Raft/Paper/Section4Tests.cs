@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation chapter 4: cluster membership changes, one server at a time.</summary>
 public sealed class Section4Tests
 {
-    // Goal: leader and followers use a configuration as soon as it is in their log. §4.1.
+    // Leader and followers use a configuration as soon as it is in their log. §4.1.
     [Fact]
     public void A_configuration_is_used_before_it_is_committed()
     {
@@ -22,7 +22,7 @@ public sealed class Section4Tests
         Assert.True(cluster[2].Status.ConfigurationIndex > cluster[2].Status.Commit);
     }
 
-    // Goal: a second change must wait until the first is committed. §4.1.
+    // A second change must wait until the first is committed. §4.1.
     [Fact]
     public void Only_one_change_is_in_progress_at_a_time()
     {
@@ -36,7 +36,7 @@ public sealed class Section4Tests
         Assert.True(Add(leader, 5).IsAccepted);
     }
 
-    // Goal: a new leader accepts no change before it has committed an entry of its term. §4.1, amendment of 2015.
+    // A new leader accepts no change before it has committed an entry of its term. §4.1, amendment of 2015.
     [Fact]
     public void No_change_before_a_commit_of_the_current_term()
     {
@@ -47,7 +47,7 @@ public sealed class Section4Tests
         Assert.True(Add(leader, 4).IsAccepted);
     }
 
-    // Goal: when two leaders change an even cluster in turn, the first one must not return and complete its change with
+    // When two leaders change an even cluster in turn, the first one must not return and complete its change with
     // a majority that does not overlap the second one's. This schedule led to the amendment. §4.1, amendment of 2015.
     [Fact]
     public void Changes_of_two_leaders_cannot_both_win()
@@ -80,7 +80,7 @@ public sealed class Section4Tests
         Assert.True(s1.Status.Commit < s1.Status.ConfigurationIndex);
     }
 
-    // Goal: truncating the entry of a configuration restores the previous configuration. §4.1.
+    // Truncating the entry of a configuration restores the previous configuration. §4.1.
     [Fact]
     public void A_truncated_configuration_is_rolled_back()
     {
@@ -97,7 +97,7 @@ public sealed class Section4Tests
         Assert.True(server.Node.TakeChanges().HasFlag(RaftChanges.Configuration | RaftChanges.Truncated));
     }
 
-    // Goal: a new server is a non-voter. It receives the log, but counts neither for commits nor for elections. §4.2.1.
+    // A new server is a non-voter. It receives the log, but counts neither for commits nor for elections. §4.2.1.
     [Fact]
     public void A_non_voter_receives_the_log_and_does_not_count()
     {
@@ -119,7 +119,7 @@ public sealed class Section4Tests
         Assert.Equal(MonoTime.Never, cluster[3].Node.NextDeadline);
     }
 
-    // Goal: a server is promoted only after it has caught up. §4.2.1.
+    // A server is promoted only after it has caught up. §4.2.1.
     [Fact]
     public void Promotion_waits_until_the_server_has_caught_up()
     {
@@ -148,7 +148,7 @@ public sealed class Section4Tests
         Assert.Equal(leader.Status.LastIndex, cluster[2].Status.Commit);
     }
 
-    // Goal: the promotion itself and the entries after it need the new majority. §4.1.
+    // The promotion itself and the entries after it need the new majority. §4.1.
     [Fact]
     public void A_promotion_raises_the_majority_at_once()
     {
@@ -167,7 +167,7 @@ public sealed class Section4Tests
         Assert.Equal(outcome.First, leader.Status.Commit);
     }
 
-    // Goal: a server campaigns after its promotion even if it does not know yet that the promotion is committed. §4.1;
+    // A server campaigns after its promotion even if it does not know yet that the promotion is committed. §4.1;
     // etcd issue 12359.
     [Fact]
     public void A_promoted_server_campaigns_before_it_knows_that_it_is_committed()
@@ -184,7 +184,7 @@ public sealed class Section4Tests
         cluster.Elect(3);
     }
 
-    // Goal: a leader that is removed continues to lead until its removal is committed, does not count itself, and then
+    // A leader that is removed continues to lead until its removal is committed, does not count itself, and then
     // steps down. §4.2.2.
     [Theory]
     [InlineData(ConfigurationChangeKind.Remove)]
@@ -211,7 +211,7 @@ public sealed class Section4Tests
         Assert.NotEqual(leader, cluster.Leader);
     }
 
-    // Goal: one of two servers stores its own removal alone and crashes. The other can never win an election, so the
+    // One of two servers stores its own removal alone and crashes. The other can never win an election, so the
     // removed server must campaign, lead until its removal is committed, and then stop. §4.2.2, figure 4.6.
     [Fact]
     public void A_server_that_alone_stored_its_removal_still_campaigns()
@@ -231,7 +231,7 @@ public sealed class Section4Tests
         Assert.Equal(MonoTime.Never, s1.Node.NextDeadline);
     }
 
-    // Goal: a removed server no longer receives messages from the leader. Its requests for votes fail and do not
+    // A removed server no longer receives messages from the leader. Its requests for votes fail and do not
     // disturb the cluster. §4.2.3.
     [Fact]
     public void A_removed_server_does_not_disrupt_the_cluster()
@@ -261,7 +261,7 @@ public sealed class Section4Tests
         Assert.Equal((RaftRole.Leader, term), (leader.Status.Role, leader.Status.Term));
     }
 
-    // Goal: a vote depends neither on the voter's own suffrage nor on whether it knows the candidate. §4.2.1, §4.2.2.
+    // A vote depends neither on the voter's own suffrage nor on whether it knows the candidate. §4.2.1, §4.2.2.
     [Fact]
     public void A_vote_is_granted_by_and_to_servers_outside_of_the_own_configuration()
     {
@@ -277,7 +277,7 @@ public sealed class Section4Tests
         Assert.False(Assert.Single(nonVoter.TakeSent()).Reject);
     }
 
-    // Goal: a server follows a leader outside its own configuration, because the entry that adds that leader may still
+    // A server follows a leader outside its own configuration, because the entry that adds that leader may still
     // be on its way. §4.1.
     [Fact]
     public void A_leader_outside_of_the_own_configuration_is_followed()
@@ -290,7 +290,7 @@ public sealed class Section4Tests
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
 
-    // Goal: after a server is removed and added again, a leader ignores its earlier replies, because they do not
+    // After a server is removed and added again, a leader ignores its earlier replies, because they do not
     // describe its present log. §4.1.
     [Fact]
     public void A_reply_from_before_a_removal_is_ignored()

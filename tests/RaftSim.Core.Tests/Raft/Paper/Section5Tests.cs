@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation chapter 5: snapshots and compaction.</summary>
 public sealed class Section5Tests
 {
-    // Goal: a snapshot holds the last entry that it includes and the membership at that index, not a later one. §5.1,
+    // A snapshot holds the last entry that it includes and the membership at that index, not a later one. §5.1,
     // §5.2. In canonical/raft issue 250 it held a membership that was not committed and could not be rolled back.
     [Fact]
     public void A_snapshot_holds_the_membership_of_its_own_index()
@@ -25,7 +25,7 @@ public sealed class Section5Tests
         Assert.Throws<ArgumentOutOfRangeException>(() => server.Node.DescribeSnapshot(new LogIndex(3)));
     }
 
-    // Goal: a server applies what a new leader has committed only once that leader's term is durable. Otherwise a
+    // A server applies what a new leader has committed only once that leader's term is durable. Otherwise a
     // snapshot could outlive the term, and after a crash a deposed leader could overwrite entries that the snapshot
     // holds. §3.3, §5.1.
     [Fact]
@@ -45,7 +45,7 @@ public sealed class Section5Tests
         Assert.Equal([3UL], server.LogTerms.Skip(1));
     }
 
-    // Goal: the same rule holds for an offered snapshot, which is fetched once the term is durable. §5.2.
+    // The same rule holds for an offered snapshot, which is fetched once the term is durable. §5.2.
     [Fact]
     public void A_snapshot_is_fetched_once_the_term_of_its_leader_is_durable()
     {
@@ -61,7 +61,7 @@ public sealed class Section5Tests
         Assert.Equal(new LogPosition(new LogIndex(9), new Term(2)), server.Offer!.Value.Last);
     }
 
-    // Goal: a server drops the log before a snapshot, except for some entries that it keeps for servers that lag. §5.1.
+    // A server drops the log before a snapshot, except for some entries that it keeps for servers that lag. §5.1.
     [Fact]
     public void The_log_before_a_snapshot_is_dropped()
     {
@@ -77,7 +77,7 @@ public sealed class Section5Tests
         Assert.Equal(last + 1, cluster[2].Status.Commit.Value);
     }
 
-    // Goal: a follower that needs deleted entries fetches the snapshot and continues from there. §5.2.
+    // A follower that needs deleted entries fetches the snapshot and continues from there. §5.2.
     [Fact]
     public void A_follower_far_behind_fetches_the_snapshot()
     {
@@ -97,7 +97,7 @@ public sealed class Section5Tests
         Assert.Equal(ProgressState.Replicate, leader.Node.GetProgress().Single(p => p.Server == TestCluster.Id(3)).State);
     }
 
-    // Goal: a follower that fetches a snapshot receives only heartbeats and the offer. A lost offer is repeated after
+    // A follower that fetches a snapshot receives only heartbeats and the offer. A lost offer is repeated after
     // the next message from the follower. §5.3.
     [Fact]
     public void An_offer_that_was_lost_is_made_again()
@@ -116,7 +116,7 @@ public sealed class Section5Tests
         Assert.Equal(leader.Status.Commit, cluster[3].Status.Commit);
     }
 
-    // Goal: a late offer drops no entries, neither committed ones nor later ones. etcd issues 1763, 2808.
+    // A late offer drops no entries, neither committed ones nor later ones. etcd issues 1763, 2808.
     [Fact]
     public void A_late_offer_drops_nothing()
     {
@@ -134,7 +134,7 @@ public sealed class Section5Tests
         Assert.Equal((5UL, 4UL), (server.Status.LastIndex.Value, server.Status.Commit.Value));
     }
 
-    // Goal: installing a snapshot deletes the entries that contradict it and keeps those that continue it. §5.2.
+    // Installing a snapshot deletes the entries that contradict it and keeps those that continue it. §5.2.
     [Theory]
     [InlineData(4, 2, 5)]
     [InlineData(4, 3, 4)]
@@ -154,7 +154,7 @@ public sealed class Section5Tests
         Assert.Equal(new LogPosition(new LogIndex(index), new Term(term)), server.Status.Snapshot);
     }
 
-    // Goal: a server that crashes between storing a snapshot and the log after it starts from the snapshot. openraft
+    // A server that crashes between storing a snapshot and the log after it starts from the snapshot. openraft
     // issue 559.
     [Fact]
     public void A_crash_between_snapshot_and_log_leaves_the_snapshot()
@@ -172,7 +172,7 @@ public sealed class Section5Tests
         Assert.Equal(leader.Status.Commit, cluster[3].Status.Commit);
     }
 
-    // Goal: if an Append begins before the start of the log, the follower ignores the part that it no longer has and
+    // If an Append begins before the start of the log, the follower ignores the part that it no longer has and
     // handles the rest. §5.1.
     [Fact]
     public void An_append_that_begins_before_the_log_is_trimmed_to_its_new_entries()
@@ -192,7 +192,7 @@ public sealed class Section5Tests
         Assert.Equal((5UL, 5UL), (server.Status.LastIndex.Value, server.Status.Commit.Value));
     }
 
-    // Goal: a server with a compacted log recovers from its snapshot and the remaining entries, and can lead. §5.1.
+    // A server with a compacted log recovers from its snapshot and the remaining entries, and can lead. §5.1.
     [Fact]
     public void A_compacted_server_recovers_and_leads()
     {

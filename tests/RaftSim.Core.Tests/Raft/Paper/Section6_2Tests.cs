@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §6.2: a leader steps down when it has lost its majority.</summary>
 public sealed class Section6_2Tests
 {
-    // Goal: a leader steps down when it has not heard from a majority for an election timeout. §6.2.
+    // A leader steps down when it has not heard from a majority for an election timeout. §6.2.
     [Fact]
     public void A_leader_without_a_majority_steps_down()
     {
@@ -21,7 +21,7 @@ public sealed class Section6_2Tests
         Assert.True(leader.Status.Leader.IsNone);
     }
 
-    // Goal: a leader stays while a majority answers, even if other servers are away. §6.2.
+    // A leader stays while a majority answers, even if other servers are away. §6.2.
     [Fact]
     public void A_leader_with_a_majority_stays()
     {
@@ -35,7 +35,7 @@ public sealed class Section6_2Tests
         Assert.Equal((RaftRole.Leader, term), (leader.Status.Role, leader.Status.Term));
     }
 
-    // Goal: answers of non-voters do not count towards the majority. §6.2, §4.2.1.
+    // Answers of non-voters do not count towards the majority. §6.2, §4.2.1.
     [Fact]
     public void Non_voters_do_not_keep_a_leader()
     {
@@ -48,7 +48,7 @@ public sealed class Section6_2Tests
         Assert.NotEqual(RaftRole.Leader, leader.Status.Role);
     }
 
-    // Goal: a single voter is its own majority. §6.2.
+    // A single voter is its own majority. §6.2.
     [Fact]
     public void A_single_voter_stays_leader()
     {
@@ -61,7 +61,7 @@ public sealed class Section6_2Tests
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
     }
 
-    // Goal: a leader that can send but not receive is replaced, although its followers still hear from it. If it
+    // A leader that can send but not receive is replaced, although its followers still hear from it. If it
     // stayed, they would refuse all other candidates forever. §6.2, §4.2.3.
     [Fact]
     public void A_leader_that_receives_no_messages_is_replaced()
@@ -77,7 +77,7 @@ public sealed class Section6_2Tests
         Assert.NotEqual(leader, cluster.Leader);
     }
 
-    // Goal: a leader steps down if its disk hangs while the other servers continue to write. Not in the paper;
+    // A leader steps down if its disk hangs while the other servers continue to write. Not in the paper;
     // hashicorp/raft issue 503.
     [Fact]
     public void A_leader_with_a_hung_disk_steps_down()
@@ -97,7 +97,7 @@ public sealed class Section6_2Tests
         Assert.Equal((RaftRole.Follower, 2UL), (leader.Status.Role, leader.Status.DurableIndex.Value));
     }
 
-    // Goal: a leader with a hanging disk also steps down if nothing can be committed, but another voter has written all
+    // A leader with a hanging disk also steps down if nothing can be committed, but another voter has written all
     // of its log. This happens when the majority waits for a server that needs a snapshot, which the leader cannot
     // send. Not in the paper; seed 5031637 of three servers.
     [Fact]
@@ -117,7 +117,6 @@ public sealed class Section6_2Tests
         Assert.Equal((RaftRole.Follower, 2UL), (leader.Status.Role, leader.Status.DurableIndex.Value));
     }
 
-    // Goal: a leader does not step down in favour of a new server without a vote.
     [Fact]
     public void A_leader_does_not_yield_to_a_non_voter()
     {
@@ -138,7 +137,7 @@ public sealed class Section6_2Tests
         Assert.Equal((RaftRole.Leader, 2UL, 4UL), (leader.Status.Role, leader.Status.DurableIndex.Value, newcomer.Match.Value));
     }
 
-    // Goal: a leader stays if all disks are slow, because no other server would do better.
+    // A leader stays if all disks are slow, because no other server would do better.
     [Fact]
     public void A_leader_stays_if_its_disk_is_no_slower_than_the_others()
     {

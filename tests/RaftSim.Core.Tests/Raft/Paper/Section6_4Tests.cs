@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §6.4: reads that see everything committed before them, without a write to the log.</summary>
 public sealed class Section6_4Tests
 {
-    // Goal: a leader answers a read once a majority has answered a heartbeat that was sent after the request. §6.4,
+    // A leader answers a read once a majority has answered a heartbeat that was sent after the request. §6.4,
     // step 3.
     [Fact]
     public void A_read_waits_for_a_majority()
@@ -23,7 +23,7 @@ public sealed class Section6_4Tests
         Assert.Equal(new ReadReady(7, leader.Status.Commit), Assert.Single(leader.Reads));
     }
 
-    // Goal: an answer to a heartbeat sent before the request does not confirm the read. §6.4.
+    // An answer to a heartbeat sent before the request does not confirm the read. §6.4.
     [Fact]
     public void An_earlier_heartbeat_confirms_nothing()
     {
@@ -45,7 +45,6 @@ public sealed class Section6_4Tests
         Assert.Equal([1UL, 2UL], leader.Reads.Select(read => read.Context));
     }
 
-    // Goal: if a round is lost, the next regular heartbeat replaces it.
     [Fact]
     public void The_next_heartbeat_replaces_a_lost_round()
     {
@@ -60,7 +59,7 @@ public sealed class Section6_4Tests
         Assert.Equal([1UL, 2UL], leader.Reads.Select(read => read.Context));
     }
 
-    // Goal: a new leader refuses reads until it has committed an entry of its term, because it does not know the commit
+    // A new leader refuses reads until it has committed an entry of its term, because it does not know the commit
     // index before that. §6.4, step 1; etcd issue 7331.
     [Fact]
     public void A_new_leader_refuses_reads_before_it_has_committed()
@@ -72,7 +71,7 @@ public sealed class Section6_4Tests
         Assert.Equal(ProposeResult.Accepted, Read(leader, 1));
     }
 
-    // Goal: a read returns the commit index at the time of the request, even if more entries are committed later. §6.4,
+    // A read returns the commit index at the time of the request, even if more entries are committed later. §6.4,
     // step 2.
     [Fact]
     public void A_read_shows_what_was_committed_when_it_was_asked_for()
@@ -91,7 +90,7 @@ public sealed class Section6_4Tests
         Assert.Equal(commit, Assert.Single(leader.Reads).Index);
     }
 
-    // Goal: a leader that was replaced answers no read, even if late confirmations arrive. §6.4.
+    // A leader that was replaced answers no read, even if late confirmations arrive. §6.4.
     [Fact]
     public void A_leader_that_was_replaced_answers_nothing()
     {
@@ -107,7 +106,7 @@ public sealed class Section6_4Tests
         Assert.Equal(ProposeResult.NotLeader, Read(leader, 2));
     }
 
-    // Goal: non-voters do not confirm a read, and a single voter needs no confirmation. §6.4, §4.2.1.
+    // Non-voters do not confirm a read, and a single voter needs no confirmation. §6.4, §4.2.1.
     [Fact]
     public void Only_voters_confirm()
     {
@@ -124,7 +123,7 @@ public sealed class Section6_4Tests
         Assert.Single(single.Reads);
     }
 
-    // Goal: a leader that is cut off answers no read, and steps down. §6.4, §6.2.
+    // A leader that is cut off answers no read, and steps down. §6.4, §6.2.
     [Fact]
     public void A_leader_that_is_cut_off_answers_no_read()
     {
@@ -139,7 +138,7 @@ public sealed class Section6_4Tests
         Assert.NotEqual(leader, cluster.Leader);
     }
 
-    // Goal: a round that closely follows another asks only the majority that answered first, and needs all of its answers.
+    // A round that closely follows another asks only the majority that answered first, and needs all of its answers.
     [Fact]
     public void Rounds_in_quick_succession_go_to_the_fastest_majority()
     {
@@ -154,7 +153,7 @@ public sealed class Section6_4Tests
         Assert.Equal(2, leader.Reads.Count);
     }
 
-    // Goal: if a server of that majority has failed, all servers are asked after 5 ms, not after a whole interval.
+    // If a server of that majority has failed, all servers are asked after 5 ms, not after a whole interval.
     [Fact]
     public void A_failed_server_of_the_fastest_majority_delays_a_read_only_briefly()
     {
@@ -171,7 +170,7 @@ public sealed class Section6_4Tests
         Assert.Equal(2, leader.Reads.Count);
     }
 
-    // Goal: a follower's request replaces the round only if both are a majority of voters and the leader knows what is committed.
+    // A follower's request replaces the round only if both are a majority of voters and the leader knows what is committed.
     [Theory]
     [InlineData(3, 2, true, true)]
     [InlineData(4, 2, true, false)]

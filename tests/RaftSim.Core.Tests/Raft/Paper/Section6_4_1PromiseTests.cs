@@ -11,7 +11,7 @@ public sealed class Section6_4_1PromiseTests
     private static readonly Duration _tick = new(1);
     private static readonly Duration _almost = TestCluster.ElectionTimeout - _tick;
 
-    // Goal: a server that starts may have made a promise before it stopped, so it grants neither votes nor pre-votes
+    // A server that starts may have made a promise before it stopped, so it grants neither votes nor pre-votes
     // for an election timeout. §6.4.1.
     [Theory]
     [InlineData(RaftMessageKind.PreVote)]
@@ -31,7 +31,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 2, kind)).Reject);
     }
 
-    // Goal: the same holds for a vote in the term that the server already has. §6.4.1.
+    // The same holds for a vote in the term that the server already has. §6.4.1.
     [Fact]
     public void A_server_that_starts_gives_no_vote_in_its_own_term()
     {
@@ -42,7 +42,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 4)).Reject);
     }
 
-    // Goal: without leases a server votes as soon as it starts, because no lease depends on it.
+    // Without leases a server votes as soon as it starts, because no lease depends on it.
     [Fact]
     public void Without_leases_a_server_that_starts_votes_at_once()
     {
@@ -52,7 +52,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 2)).Reject);
     }
 
-    // Goal: a server that starts does not campaign for an election timeout either, because that would be a vote for
+    // A server that starts does not campaign for an election timeout either, because that would be a vote for
     // itself. This includes a single voter, which may have forgotten a promise, too. §6.4.1.
     [Theory]
     [InlineData(1)]
@@ -72,7 +72,7 @@ public sealed class Section6_4_1PromiseTests
         }
     }
 
-    // Goal: after a restart a server repeats a vote that it has already granted, because it cannot have made a promise
+    // After a restart a server repeats a vote that it has already granted, because it cannot have made a promise
     // since. §6.4.1, §3.4.
     [Fact]
     public void A_vote_given_before_the_start_stays_given()
@@ -82,7 +82,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 4)).Reject);
     }
 
-    // Goal: a newer term makes a server forget its leader, but that leader still relies on the promise. The server
+    // A newer term makes a server forget its leader, but that leader still relies on the promise. The server
     // grants no vote in that term or a newer one for an election timeout after the leader's last message. §6.4.1.
     [Fact]
     public void A_newer_term_does_not_end_the_promise()
@@ -106,7 +106,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 5)).Reject);
     }
 
-    // Goal: every kind of message from a leader renews the promise to it. §6.4.1.
+    // Every kind of message from a leader renews the promise to it. §6.4.1.
     [Theory]
     [InlineData(RaftMessageKind.Append)]
     [InlineData(RaftMessageKind.Heartbeat)]
@@ -126,7 +126,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 6)).Reject);
     }
 
-    // Goal: a non-voter keeps the promise as well, because it votes for any candidate that considers it a voter.
+    // A non-voter keeps the promise as well, because it votes for any candidate that considers it a voter.
     // §4.2.2, §6.4.1.
     [Fact]
     public void A_non_voter_keeps_the_promise()
@@ -145,7 +145,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.Equal(9UL, nonVoter.Status.Term.Value);
     }
 
-    // Goal: a server votes in an election that the leader has requested, because that leader has given up its lease.
+    // A server votes in an election that the leader has requested, because that leader has given up its lease.
     // §3.10, §6.4.1.
     [Fact]
     public void A_vote_for_a_transfer_is_given_in_spite_of_the_promise()
@@ -160,7 +160,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
 
-    // Goal: the target of a leadership transfer campaigns in spite of its promise. §3.10, §6.4.1.
+    // The target of a leadership transfer campaigns in spite of its promise. §3.10, §6.4.1.
     [Fact]
     public void The_target_of_a_transfer_campaigns_in_spite_of_its_promise()
     {
@@ -171,7 +171,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
     }
 
-    // Goal: a leader that asks for votes no longer leads and has no lease. The promise to it then stops no votes,
+    // A leader that asks for votes no longer leads and has no lease. The promise to it then stops no votes,
     // neither for it nor for other servers. §6.4.1, §9.6.
     [Fact]
     public void A_leader_that_asks_for_votes_ends_the_promise_made_to_it()
@@ -184,7 +184,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.False(Assert.Single(AskedBy(server, 3, term: 2)).Reject);
     }
 
-    // Goal: a late copy of the request with which the leader won its term ends no promise. §6.4.1.
+    // A late copy of the request with which the leader won its term ends no promise. §6.4.1.
     [Fact]
     public void A_late_request_of_the_leader_does_not_end_the_promise()
     {
@@ -195,7 +195,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.Empty(AskedBy(server, 3, term: 2));
     }
 
-    // Goal: a candidate of an older term still gets an answer with the newer term. Without it the candidate could never
+    // A candidate of an older term still gets an answer with the newer term. Without it the candidate could never
     // take part again. §3.3.
     [Fact]
     public void A_request_of_an_older_term_is_answered_in_spite_of_the_promise()
@@ -206,7 +206,7 @@ public sealed class Section6_4_1PromiseTests
         Assert.Equal((true, 4UL), (reply.Reject, reply.Term.Value));
     }
 
-    // Goal: the promise costs only a delay. Servers that all start at the same time soon have a leader.
+    // The promise costs only a delay. Servers that all start at the same time soon have a leader.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -10,7 +10,7 @@ public sealed class Section6_4_1Tests
 {
     private const int DriftPpm = 50_000;
 
-    // Goal: leases are off by default. Each read then asks a majority, even if one has just answered. §6.4.1.
+    // Leases are off by default. Each read then asks a majority, even if one has just answered. §6.4.1.
     [Fact]
     public void Without_leases_each_read_asks_a_majority()
     {
@@ -24,7 +24,7 @@ public sealed class Section6_4_1Tests
         Assert.Contains(leader.TakeSent(), m => m.Kind == RaftMessageKind.Heartbeat);
     }
 
-    // Goal: once a majority has answered a round, the leader answers reads immediately and sends nothing. §6.4.1.
+    // Once a majority has answered a round, the leader answers reads immediately and sends nothing. §6.4.1.
     [Fact]
     public void A_round_that_a_majority_answered_gives_a_lease()
     {
@@ -38,7 +38,7 @@ public sealed class Section6_4_1Tests
         Assert.Equal(leader.Status.Commit, leader.Reads[^1].Index);
     }
 
-    // Goal: the lease counts from the time when the round was sent, not from its answers. It is shorter than the
+    // The lease counts from the time when the round was sent, not from its answers. It is shorter than the
     // election timeout by the possible drift between two clocks. §6.4.1.
     [Theory]
     [InlineData(0, 999_999_000)]
@@ -59,7 +59,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: answers that took longer than the lease renew nothing. §6.4.1.
+    // Answers that took longer than the lease renew nothing. §6.4.1.
     [Fact]
     public void Answers_that_come_too_late_give_no_lease()
     {
@@ -71,7 +71,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: an answer to a later round also counts for the earlier round that is still open. The lease then begins with
+    // An answer to a later round also counts for the earlier round that is still open. The lease then begins with
     // the earlier one, so it claims only what the leader knows, and the next round extends it. §6.4.1.
     [Fact]
     public void A_later_round_also_confirms_the_previous_one()
@@ -88,7 +88,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: answers of a minority or of non-voters give no lease, and an earlier lease expires. §6.4.1.
+    // Answers of a minority or of non-voters give no lease, and an earlier lease expires. §6.4.1.
     [Fact]
     public void A_minority_keeps_no_lease_alive()
     {
@@ -104,7 +104,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: every heartbeat renews the lease, so reads are always answered immediately. §6.4.1.
+    // Every heartbeat renews the lease, so reads are always answered immediately. §6.4.1.
     [Fact]
     public void Heartbeats_renew_the_lease()
     {
@@ -119,7 +119,7 @@ public sealed class Section6_4_1Tests
         }
     }
 
-    // Goal: a lease serves no reads before the first commit of the term, because the leader does not know the commit
+    // A lease serves no reads before the first commit of the term, because the leader does not know the commit
     // index until then. §6.4, step 1.
     [Fact]
     public void No_lease_serves_before_the_first_commit_of_the_term()
@@ -134,7 +134,6 @@ public sealed class Section6_4_1Tests
         AssertHoldsLease(leader);
     }
 
-    // Goal: a single voter needs no other server for its lease either.
     [Fact]
     public void A_single_voter_needs_no_round_for_its_lease()
     {
@@ -145,7 +144,7 @@ public sealed class Section6_4_1Tests
         AssertHoldsLease(leader);
     }
 
-    // Goal: the target of a transfer can be elected at any time after it was asked to campaign. From then on the leader
+    // The target of a transfer can be elected at any time after it was asked to campaign. From then on the leader
     // has no lease until the end of the term, even if the transfer is abandoned. §3.10, §6.4.1; etcd-io/raft issue 99.
     [Fact]
     public void A_leader_that_has_sent_TimeoutNow_has_no_lease_in_this_term()
@@ -164,7 +163,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: the lease is suspended while the target of a transfer catches up. If the transfer is abandoned before the
+    // The lease is suspended while the target of a transfer catches up. If the transfer is abandoned before the
     // target was asked to campaign, the lease is valid again, because nothing can have broken it. §3.10, §6.4.1.
     [Fact]
     public void A_transfer_that_never_sent_TimeoutNow_only_suspends_the_lease()
@@ -182,7 +181,7 @@ public sealed class Section6_4_1Tests
         AssertHoldsLease(leader);
     }
 
-    // Goal: a lease from one configuration is not valid in another, and the next round gives a new one. §4.1, §6.4.1.
+    // A lease from one configuration is not valid in another, and the next round gives a new one. §4.1, §6.4.1.
     [Fact]
     public void A_change_of_configuration_ends_the_lease()
     {
@@ -199,7 +198,7 @@ public sealed class Section6_4_1Tests
         AssertHoldsLease(leader);
     }
 
-    // Goal: a round sent before a configuration change gives no lease after it. §4.1, §6.4.1.
+    // A round sent before a configuration change gives no lease after it. §4.1, §6.4.1.
     [Fact]
     public void A_round_from_before_a_change_of_configuration_gives_no_lease()
     {
@@ -211,7 +210,7 @@ public sealed class Section6_4_1Tests
         AssertAsks(leader);
     }
 
-    // Goal: a leader that is no longer a voter counts only the others, and has no lease once it has stepped down.
+    // A leader that is no longer a voter counts only the others, and has no lease once it has stepped down.
     // §4.2.2, §6.4.1.
     [Fact]
     public void A_demoted_leader_counts_only_the_other_voters()
@@ -231,7 +230,7 @@ public sealed class Section6_4_1Tests
         Assert.Equal(ProposeResult.NotLeader, Ask(leader, 1));
     }
 
-    // Goal: a leader that steps down loses its lease, even if it leads again immediately. §6.4.1.
+    // A leader that steps down loses its lease, even if it leads again immediately. §6.4.1.
     [Fact]
     public void A_leader_that_steps_down_loses_its_lease()
     {
@@ -257,7 +256,7 @@ public sealed class Section6_4_1Tests
         AssertHoldsLease(leader);
     }
 
-    // Goal: a leader that is cut off uses its lease only as long as no other server leads. §6.4.1.
+    // A leader that is cut off uses its lease only as long as no other server leads. §6.4.1.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

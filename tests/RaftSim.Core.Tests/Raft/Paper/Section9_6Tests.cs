@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Raft.Paper;
 /// <summary>Dissertation §9.6 (pre-vote) and §4.2.3 (requests for votes do not depose a living leader).</summary>
 public sealed class Section9_6Tests
 {
-    // Goal: a server that asks for pre-votes changes neither its term nor its vote, and writes nothing. §9.6.
+    // A server that asks for pre-votes changes neither its term nor its vote, and writes nothing. §9.6.
     [Fact]
     public void A_pre_candidate_keeps_its_term()
     {
@@ -19,7 +19,7 @@ public sealed class Section9_6Tests
         Assert.All(requests, m => Assert.Equal((RaftMessageKind.PreVote, 5UL), (m.Kind, m.Term.Value)));
     }
 
-    // Goal: a late answer to a request from before this server heard from its leader does not count: it could depose the
+    // A late answer to a request from before this server heard from its leader does not count: it could depose the
     // leader that the others hear. Within one time without a leader, late answers count. §9.6.
     [Theory]
     [InlineData(true, RaftRole.PreCandidate)]
@@ -40,7 +40,7 @@ public sealed class Section9_6Tests
         Assert.Equal(expected, server.Status.Role);
     }
 
-    // Goal: a server that is asked to campaign does not wait for its election timer, but still asks for pre-votes
+    // A server that is asked to campaign does not wait for its election timer, but still asks for pre-votes
     // first. §9.6.
     [Fact]
     public void A_server_that_campaigns_at_once_asks_for_pre_votes()
@@ -56,7 +56,7 @@ public sealed class Section9_6Tests
         Assert.Empty(server.TakeSent());
     }
 
-    // Goal: when the leader's process has ended, another server leads within a few heartbeat intervals. §9.6.
+    // When the leader's process has ended, another server leads within a few heartbeat intervals. §9.6.
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
@@ -67,7 +67,7 @@ public sealed class Section9_6Tests
         Assert.NotEqual(TestCluster.Id(1), cluster.Leader!.Id);
     }
 
-    // Goal: if both remaining servers campaign at the same moment and split the votes, they soon try again. §3.4.
+    // If both remaining servers campaign at the same moment and split the votes, they soon try again. §3.4.
     [Fact]
     public void Split_votes_after_a_leader_exits_cost_little_time()
     {
@@ -83,7 +83,7 @@ public sealed class Section9_6Tests
         Assert.NotEqual(TestCluster.Id(1), cluster.Leader!.Id);
     }
 
-    // Goal: a wrong report deposes no leader that the others hear, and the server soon follows it again. §9.6.
+    // A wrong report deposes no leader that the others hear, and the server soon follows it again. §9.6.
     [Fact]
     public void A_live_leader_stays_when_one_server_believes_that_it_has_exited()
     {
@@ -97,7 +97,7 @@ public sealed class Section9_6Tests
         Assert.Equal(TestCluster.Id(1), cluster[2].Status.Leader);
     }
 
-    // Goal: a server that has made the promise behind leases keeps it, even if the leader's process has ended. §6.4.1.
+    // A server that has made the promise behind leases keeps it, even if the leader's process has ended. §6.4.1.
     [Fact]
     public void A_promise_outlives_the_leader()
     {
@@ -108,7 +108,7 @@ public sealed class Section9_6Tests
         Assert.Equal((TestCluster.Id(2), deadline), (server.Status.Leader, server.Node.NextDeadline));
     }
 
-    // Goal: a server does not campaign while it follows a leader, or without a vote in its configuration. §4.2.3.
+    // A server does not campaign while it follows a leader, or without a vote in its configuration. §4.2.3.
     [Fact]
     public void A_server_that_follows_or_does_not_vote_does_not_campaign_at_once()
     {
@@ -126,7 +126,7 @@ public sealed class Section9_6Tests
         Assert.Equal(RaftRole.Follower, stranger.Status.Role);
     }
 
-    // Goal: a server that has made the promise behind leases does not campaign, even when asked to. §6.4.1.
+    // A server that has made the promise behind leases does not campaign, even when asked to. §6.4.1.
     [Fact]
     public void A_server_that_has_promised_not_to_vote_does_not_campaign_at_once()
     {
@@ -137,7 +137,7 @@ public sealed class Section9_6Tests
         Assert.Empty(server.TakeSent());
     }
 
-    // Goal: answering a pre-vote changes nothing either, so a server can grant it to several candidates. §9.6.
+    // Answering a pre-vote changes nothing either, so a server can grant it to several candidates. §9.6.
     [Fact]
     public void Granting_a_pre_vote_changes_no_state()
     {
@@ -154,7 +154,7 @@ public sealed class Section9_6Tests
         Assert.Equal(0, server.WritesUnderWay);
     }
 
-    // Goal: an election starts only if a majority would vote for the candidate. §9.6.
+    // An election starts only if a majority would vote for the candidate. §9.6.
     [Fact]
     public void A_majority_of_pre_votes_starts_the_election()
     {
@@ -168,7 +168,7 @@ public sealed class Section9_6Tests
         Assert.Equal((RaftRole.Candidate, 2UL), (server.Status.Role, server.Status.Term.Value));
     }
 
-    // Goal: a server that is cut off does not raise its term, and does not disturb the cluster when it returns. §9.6.
+    // A server that is cut off does not raise its term, and does not disturb the cluster when it returns. §9.6.
     [Fact]
     public void A_server_that_was_cut_off_rejoins_without_an_election()
     {
@@ -188,7 +188,7 @@ public sealed class Section9_6Tests
         Assert.Equal(leader.Id, cluster[3].Status.Leader);
     }
 
-    // Goal: a server that hears from a leader does not help to depose it until an election timeout has passed without a
+    // A server that hears from a leader does not help to depose it until an election timeout has passed without a
     // message. §4.2.3.
     [Theory]
     [InlineData(RaftMessageKind.PreVote)]
@@ -211,7 +211,7 @@ public sealed class Section9_6Tests
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
 
-    // Goal: a leader ignores requests for votes, too. The quorum check ensures that a leader without a majority steps
+    // A leader ignores requests for votes, too. The quorum check ensures that a leader without a majority steps
     // down. §4.2.3.
     [Fact]
     public void A_leader_ignores_requests_for_votes()
@@ -225,7 +225,7 @@ public sealed class Section9_6Tests
         Assert.Empty(leader.TakeSent());
     }
 
-    // Goal: a leader that asks for votes no longer leads. Voters that followed it refuse neither it nor other
+    // A leader that asks for votes no longer leads. Voters that followed it refuse neither it nor other
     // candidates for that reason. hashicorp/raft issue 606.
     [Fact]
     public void A_follower_grants_a_pre_vote_to_its_own_former_leader()
@@ -242,7 +242,7 @@ public sealed class Section9_6Tests
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
 
-    // Goal: a pre-candidate with an older term learns the newer one from a refusal and can win with it. §9.6.
+    // A pre-candidate with an older term learns the newer one from a refusal and can win with it. §9.6.
     [Fact]
     public void A_pre_candidate_learns_a_newer_term_from_a_refusal()
     {
@@ -260,7 +260,7 @@ public sealed class Section9_6Tests
         Assert.All(candidate.TakeSent(), m => Assert.Equal(8UL, m.Term.Value));
     }
 
-    // Goal: a server with a newer term than its cluster is not excluded forever. It answers the leader's messages with
+    // A server with a newer term than its cluster is not excluded forever. It answers the leader's messages with
     // its term, and an election then gives all servers a common one.
     [Fact]
     public void A_server_with_a_newer_term_gets_back_in()
@@ -281,7 +281,7 @@ public sealed class Section9_6Tests
         Assert.All(cluster.Servers.Values, s => Assert.Equal(cluster.Leader.Status.Commit, s.Status.Commit));
     }
 
-    // Goal: when a leader dies, another server leads within a few timeouts. §3.4, §9.6.
+    // When a leader dies, another server leads within a few timeouts. §3.4, §9.6.
     [Theory]
     [InlineData(2)]
     [InlineData(3)]

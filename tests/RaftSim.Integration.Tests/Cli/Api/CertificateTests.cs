@@ -18,8 +18,6 @@ public sealed class CertificateTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the client trusts only servers that the given authority has signed, and the server identifies the client by
-    // its certificate.
     [Fact]
     public async Task Client_and_server_know_each_other_by_certificates()
     {
@@ -45,7 +43,6 @@ public sealed class CertificateTests : IDisposable
             await InProcess.FailAsync(_folder.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
     }
 
-    // Goal: an unusable file is named together with its option.
     [Theory]
     [InlineData("-ca-cert=none.pem", "error: --ca-cert none.pem: ")]
     [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: must contain a certificate in PEM form")]

@@ -66,7 +66,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
             .Select(static command => Mistakes.PathOf(command)["raftsim ".Length..]),
     ];
 
-    // Goal: every command that asks a cluster uses the variables and the login in the address, and prints no secret.
     [Theory]
     [MemberData(nameof(Commands))]
     public async Task Every_command_uses_the_variables(string command)
@@ -98,7 +97,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
         Assert.Equal([Name], _names.Distinct(StringComparer.Ordinal));
     }
 
-    // Goal: the options about TLS decide which server is accepted, and override their variables unless they are empty.
     [Theory]
     [InlineData("", "", "TLS failed: this system does not trust its certificate ")]
     [InlineData("-ca-cert=ca.pem", "", $"is for {Name}, not for 127.0.0.1; -tls-server-name sets the expected name")]
@@ -117,7 +115,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     public async Task The_TLS_options_take_effect(string options, string variables, string expected) => Assert.Contains(
         expected, await FailAsync($"server members -address={Address} {options}", variables), StringComparison.Ordinal);
 
-    // Goal: an error shows no secret, also if the address or the option that has it is wrong.
     [Theory]
     [InlineData("server members -address=http://me:hush@127.0.0.1:1", "http://127.0.0.1:1 cannot be reached")]
     [InlineData("server members -address=me:hush@127.0.0.1:1", "\"***@127.0.0.1:1\": must be a URL")]
@@ -134,11 +131,11 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
         Assert.DoesNotContain("hush", line, StringComparison.Ordinal);
     }
 
-    // Goal: what-if repeats its command line without secrets, and has colours in a pipe only on request.
     [Theory]
     [InlineData("", false)]
     [InlineData("-force-color", true)]
     [InlineData("-force-color -no-color", false)]
+    [Extended]
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
         await using LocalCluster cluster = await Quick.StartAsync();
@@ -154,7 +151,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
         Assert.Equal(hasColours, output.Contains('\e', StringComparison.Ordinal));
     }
 
-    // Goal: a command that gets no answer names the option that chooses another server.
     [Theory]
     [InlineData("server members", "-address")]
     [InlineData("operator autopilot explain", "-address")]
@@ -165,7 +161,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
         await FailAsync(command, "NOMAD_ADDR=http://127.0.0.1:1"),
         StringComparison.Ordinal);
 
-    // Goal: the variables about output have their effect: plain columns on a terminal, and the address of the live page.
     [Theory]
     [InlineData("server members", true)]
     [InlineData("operator autopilot explain", false)]

@@ -11,7 +11,6 @@ public sealed class NomadVariableTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: region, token and login are read from variables and sent to the server, and options override them.
     [Theory]
     [InlineData("operator autopilot get-config -json", "?region=mars", "secret", "Basic bWU6cHc=")]
     [InlineData("operator autopilot explain -json", "?region=mars", "secret", "Basic bWU6cHc=")]
@@ -38,7 +37,6 @@ public sealed class NomadVariableTests : IDisposable
         Assert.Equal($"{query} {token} {login}\n", output);
     }
 
-    // Goal: a token with characters that a header cannot contain is refused before it is sent, and is not printed.
     [Fact]
     public async Task A_token_that_is_invalid_in_a_header_is_refused()
     {

@@ -19,7 +19,6 @@ public sealed class AccessFileTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the file enables access control in any encoding, and commands can use its tokens.
     [Theory]
     [InlineData("utf-8")]
     [InlineData("utf-16")]
@@ -41,7 +40,6 @@ public sealed class AccessFileTests : IDisposable
         Assert.Equal(0, await run.InterruptAsync());
     }
 
-    // Goal: if the file is missing or invalid, the program ends with one line that names the file and the rule.
     [Theory]
     [InlineData("""{"Policies":{"a":"operator { policy = \"reed\" }"}}""", "policy \"a\": operator: policy \"reed\" must be")]
     [InlineData("""{"Tokens":[{"Name":"a","Secret":"short","Type":"management"}]}""", "Secret must have at least 16 characters")]

@@ -19,7 +19,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: the published case merge-agent-config passes. The file contains its base values, and the environment overrides them.
+    // The published case merge-agent-config passes. The file contains its base values, and the environment overrides them.
     [Fact]
     public async Task A_stronger_source_overrides_what_it_sets()
     {
@@ -45,7 +45,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         }
     }
 
-    // Goal: the published case flags-set passes. Each kind of option overrides the earlier value, and values are
+    // The published case flags-set passes. Each kind of option overrides the earlier value, and values are
     // written as in Go.
     [Fact]
     public async Task An_option_overrides_earlier_settings()
@@ -75,7 +75,7 @@ public sealed class AutopilotSettingsTests : IDisposable
             $"{kind.Name} {expected["strings"]![kind.Flag]}", $"{kind.Name} {settings[kind.Name]}"));
     }
 
-    // Goal: the published case cli-set-config-all passes. Nomad's command has an option for each setting, and this
+    // The published case cli-set-config-all passes. Nomad's command has an option for each setting, and this
     // program has options with the same names. Nomad's change a running cluster and these configure a new one, but the
     // result is the same.
     [Fact]
@@ -90,7 +90,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         Assert.All(Texts(expected["config"]!), set => Assert.Equal(set.Value, $"{settings[set.Name]}"));
     }
 
-    // Goal: no published case is forgotten. ClusterStateTests runs the cases of the record (store, derived). cli-health
+    // No published case is forgotten. ClusterStateTests runs the cases of the record (store, derived). cli-health
     // and cli-list-peers test the human-readable output of Nomad's commands, which this program does not have; the
     // table operator-http contains their HTTP requests.
     [Fact]
@@ -105,8 +105,6 @@ public sealed class AutopilotSettingsTests : IDisposable
             EvaluateCases.Of("config", []).Select(one => one.Name).Order(StringComparer.Ordinal));
     }
 
-    // Goal: a zero in any source lets the next source count, with a warning if that makes a difference. A false counts
-    // as a value.
     [Fact]
     public async Task Zero_means_not_set_but_false_is_a_value()
     {
@@ -137,7 +135,7 @@ public sealed class AutopilotSettingsTests : IDisposable
             error.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
     }
 
-    // Goal: there is no warning about a zero without an effect, but an invalid value in a weaker source is still reported.
+    // There is no warning about a zero without an effect, but an invalid value in a weaker source is still reported.
     [Fact]
     public async Task An_invalid_value_is_reported_even_if_a_zero_overrides_it()
     {
@@ -150,7 +148,7 @@ public sealed class AutopilotSettingsTests : IDisposable
             $"error: appsettings.json: RaftSim:MaxTrailingLogs \"many\": must be a number from 0 to {ulong.MaxValue}", line);
     }
 
-    // Goal: once there is a replicated record, no other source counts. The API replaces the record as a whole, including zeros.
+    // Once there is a replicated record, no other source counts. The API replaces the record as a whole, including zeros.
     [Fact]
     public async Task The_replicated_record_wins()
     {

@@ -6,6 +6,8 @@ using RaftSim.Integration.Tests.Http;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the effects of a command's environment: variables that .NET itself reads.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class EnvironmentTests : IDisposable
 {
     private static readonly string[] Server =
@@ -15,7 +17,6 @@ public sealed class EnvironmentTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: two servers never share a folder, even if .NET does not lock files.
     [Fact]
     public async Task A_folder_is_locked_even_when_dotnet_file_locking_is_disabled()
     {
@@ -32,7 +33,6 @@ public sealed class EnvironmentTests : IDisposable
         Assert.EndsWith("data: is in use by a running server; stop it first\n", reader.Error.Text, StringComparison.Ordinal);
     }
 
-    // Goal: requests to a server on this machine do not use the proxy for the internet.
     [Fact]
     public async Task Loopback_requests_bypass_the_proxy()
     {

@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests the export of metrics to an OpenTelemetry collector. An export covers all servers of this process, so no other test may
 /// run any meanwhile.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(Exclusive.Name)]
 public sealed class MetricsExportTests : IDisposable
 {
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
@@ -18,8 +18,6 @@ public sealed class MetricsExportTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: one setting exports the metrics of every server, with its name. The variables of OpenTelemetry's
-    // specification count, and the option overrides them.
     [Theory]
     [InlineData("--otlp", "grpc")]
     [InlineData("--otlp", "http/protobuf")]
@@ -48,7 +46,6 @@ public sealed class MetricsExportTests : IDisposable
         Assert.Equal(0, await run.InterruptAsync());
     }
 
-    // Goal: the variables for metrics override the general ones, and their endpoint is used as it is.
     [Theory]
     [InlineData("")]
     [InlineData("/general")]
@@ -64,12 +61,12 @@ public sealed class MetricsExportTests : IDisposable
             ["OTEL_EXPORTER_OTLP_METRICS_PROTOCOL"] = "HTTP/protobuf",
             ["OTEL_EXPORTER_OTLP_HEADERS"] = "team=all",
             ["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "team=metrics",
-        });
+        },
+        collector);
 
         Assert.Equal(("/own", "metrics"), (collector.Path, collector.Team));
     }
 
-    // Goal: the variables that turn the export off do so, and an exporter that does not exist here is named.
     [Theory]
     [InlineData("OTEL_METRICS_EXPORTER", "None", false, false)]
     [InlineData("OTEL_METRICS_EXPORTER", "console", false, true)]
@@ -81,14 +78,14 @@ public sealed class MetricsExportTests : IDisposable
         await using Collector collector = await Collector.StartAsync(isGrpc: false);
 
         string errors = await RunBrieflyAsync(
-            new(StringComparer.Ordinal) { [Endpoint] = collector.Url, [Protocol] = "http/protobuf", [name] = value });
+            new(StringComparer.Ordinal) { [Endpoint] = collector.Url, [Protocol] = "http/protobuf", [name] = value },
+            exports ? collector : null);
 
         Assert.Equal(exports, collector.Path is not null);
         string warning = $"warning: {name} \"console\" is ignored: must be otlp or none";
         Assert.Equal(warns, errors.Contains(warning, StringComparison.Ordinal));
     }
 
-    // Goal: an invalid address of a collector is reported with the rule, and nothing starts.
     [Theory]
     [InlineData("--otlp", "collector:4317")]
     [InlineData("--otlp", "")]
@@ -105,12 +102,15 @@ public sealed class MetricsExportTests : IDisposable
         Assert.Equal($"error: {setting} \"{url}\": must be a URL such as http://collector:4317", line);
     }
 
-    // Starts a server and stops it, which exports the metrics a last time. Returns the error output.
-    private async Task<string> RunBrieflyAsync(Dictionary<string, string> environment)
+    // Starts a server, waits for an export if one is expected, and stops it, which would export the metrics a last time.
+    // Returns the error output.
+    private async Task<string> RunBrieflyAsync(Dictionary<string, string> environment, Collector? expecting)
     {
+        environment["OTEL_METRIC_EXPORT_INTERVAL"] = "100";
         await using InProcess run = InProcess.StartWith(
             _folder.Path, environment, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0");
         await run.Out.WaitForAsync("Try: ");
+        await (expecting?.WaitForAsync(static _ => true) ?? Task.CompletedTask);
         Assert.Equal(0, await run.InterruptAsync());
         return run.Error.Text;
     }

@@ -15,6 +15,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>
 /// Gives damaged settings to the code that reads and checks them. No server is started with them, so no address is used.
 /// </summary>
+[Collection(Exclusive.Name)]
 public sealed class SettingsFuzzTests : IDisposable
 {
     private const string AppSettings = """
@@ -42,7 +43,6 @@ public sealed class SettingsFuzzTests : IDisposable
 
     private Terminal Terminal => new() { Out = TextWriter.Null, Error = TextWriter.Null, Folder = _folder.Path };
 
-    // Goal: any value of an option or a variable is accepted, or refused in one line.
     [Fact]
     public void Any_value_gives_options_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Texts(_settings, text =>
     {
@@ -55,7 +55,7 @@ public sealed class SettingsFuzzTests : IDisposable
         return Refusal(() => Use(SettingValues.Read([], Terminal with { Environment = variables })));
     });
 
-    // Goal: the same for appsettings.json.
+    // The same for appsettings.json.
     [Fact]
     public void Any_file_of_settings_gives_options_or_a_one_line_error() => _fuzz.Json([AppSettings], text =>
     {
@@ -63,7 +63,7 @@ public sealed class SettingsFuzzTests : IDisposable
         return Refusal(() => Use(SettingValues.Read([], Terminal)));
     });
 
-    // Goal: the same for the section that a program passes to AddRaftServer.
+    // The same for the section that a program passes to AddRaftServer.
     [Fact]
     public void Any_section_gives_options_or_a_one_line_error() => _fuzz.Texts(
         [
@@ -81,7 +81,7 @@ public sealed class SettingsFuzzTests : IDisposable
             return (problems.Count > 0 ? problems : options.Problems()) is [string first, ..] ? CommandLine.LineOf(first) : null;
         });
 
-    // Goal: the same for the file of tokens and policies.
+    // The same for the file of tokens and policies.
     [Fact]
     public void Any_access_file_gives_tokens_or_a_one_line_error()
     {
@@ -99,7 +99,7 @@ public sealed class SettingsFuzzTests : IDisposable
         });
     }
 
-    // Goal: the same for the addresses that `raftsim cluster` keeps in its folder.
+    // The same for the addresses that `raftsim cluster` keeps in its folder.
     [Fact]
     public void Any_layout_gives_addresses_or_a_one_line_error()
     {
@@ -111,7 +111,6 @@ public sealed class SettingsFuzzTests : IDisposable
         });
     }
 
-    // Goal: any words are a command, or are explained in one line. The command is not run.
     [Fact]
     public void Any_command_line_is_parsed_or_explained()
     {

@@ -31,7 +31,6 @@ public sealed class SettingsTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: every setting of the library is available on the command line.
     [Fact]
     public void Every_setting_of_the_library_is_offered()
     {
@@ -46,7 +45,6 @@ public sealed class SettingsTests : IDisposable
             _settings.Select(setting => setting.Property!.Name).Order(StringComparer.Ordinal));
     }
 
-    // Goal: a value from an option, a variable or a key of the file reaches the server.
     [Theory]
     [InlineData("option")]
     [InlineData("variable")]
@@ -87,7 +85,7 @@ public sealed class SettingsTests : IDisposable
         });
     }
 
-    // Goal: a setting that is not given stays unset, because a threshold for snapshots then considers the size of the state.
+    // A setting that is not given stays unset, because a threshold for snapshots then considers the size of the state.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -15,7 +15,6 @@ public sealed class PlainTextTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a name is one cell of one line, in a pipe and on a terminal.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -31,7 +30,6 @@ public sealed class PlainTextTests : IDisposable
         Assert.Contains(@"\u001b[2J\u000ab ", isTerminal ? screen.Text : output, StringComparison.Ordinal);
     }
 
-    // Goal: the body of an error is one line of text.
     [Fact]
     public async Task An_error_of_a_server_stays_text()
     {
@@ -42,7 +40,6 @@ public sealed class PlainTextTests : IDisposable
         Assert.EndsWith($"500 ({Plain} d)", line, StringComparison.Ordinal);
     }
 
-    // Goal: JSON of another program, at an address given by mistake, gets one line.
     [Theory]
     [InlineData("server members", "{}")]
     [InlineData("server join s1", "[]")]
@@ -58,7 +55,6 @@ public sealed class PlainTextTests : IDisposable
         Assert.Contains("did not respond like a RaftSim server: ", line, StringComparison.Ordinal);
     }
 
-    // Goal: JSON has no active characters either, and keeps its meaning.
     [Fact]
     public async Task JSON_keeps_its_meaning()
     {
@@ -71,7 +67,6 @@ public sealed class PlainTextTests : IDisposable
         Assert.Equal("\u009b\u202eé", (string?)JsonNode.Parse(output)!["Name"]);
     }
 
-    // Goal: what a running cluster shows on a terminal is text, too.
     [Fact]
     public async Task A_display_shows_text()
     {

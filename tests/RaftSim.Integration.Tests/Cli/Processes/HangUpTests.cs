@@ -5,6 +5,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests both meanings of SIGHUP: an operator wants files read again, or the terminal has hung up.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed partial class HangUpTests : IDisposable
 {
     private const string Server = "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0";
@@ -18,7 +20,6 @@ public sealed partial class HangUpTests : IDisposable
 
     public void Dispose() => _authority.Dispose();
 
-    // Goal: after SIGHUP every server of the process uses the new files. Files that are not valid change nothing.
     [TheoryOn(Systems.Unix)]
     [InlineData(Server, 1)]
     [InlineData(Cluster, 2)]
@@ -60,7 +61,6 @@ public sealed partial class HangUpTests : IDisposable
             "-ca-cert", tls.CaFile, "-tls-server-name", "new.global.nomad")).Error;
     }
 
-    // Goal: a server that was started with nohup gets the signal, too.
     [FactOn(Systems.Unix)]
     public async Task SIGHUP_arrives_after_nohup()
     {
@@ -73,14 +73,13 @@ public sealed partial class HangUpTests : IDisposable
         await server.Out.WaitForAsync("received SIGHUP: has no certificates and no access file to reload");
     }
 
-    // Goal: a cluster in a terminal goes on after a SIGHUP from an operator, and stops cleanly when the terminal hangs up.
     [FactOn(Systems.Unix)]
     public async Task A_cluster_stops_with_its_terminal()
     {
         // script makes the terminal. The shell in it acts like an interactive one, and reports the end through a named pipe.
         await File.WriteAllTextAsync(_authority.PathOf("session"), $"""
             stty rows 24 columns 100
-            dotnet "{_program}" {Cluster} < /dev/tty &
+            dotnet "$PROGRAM" {Cluster} < /dev/tty &
             cluster=$!
             trap 'kill -HUP $cluster; wait $cluster; echo "exit code $?" > ended' HUP
             echo "process $cluster"

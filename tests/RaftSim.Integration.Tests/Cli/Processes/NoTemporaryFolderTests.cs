@@ -5,6 +5,8 @@ using RaftSim.Integration.Tests.Http;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests processes that cannot create a file in the system's folder for temporary files.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class NoTemporaryFolderTests : IDisposable
 {
     private static readonly string _variable = OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
@@ -13,8 +15,6 @@ public sealed class NoTemporaryFolderTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: save, inspect and restore work. A large archive passes through the data folder and leaves nothing there; a server
-    // without one refuses it with the cause.
     [Theory]
     [InlineData(Engines.Builtin, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
     [InlineData(Engines.DotNext, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
@@ -39,14 +39,15 @@ public sealed class NoTemporaryFolderTests : IDisposable
                 Archives.TarOf("""{"Version":1,"ID":"1","Size":134217728,"StateMachine":"Large"}"""u8.ToArray(), state));
         }
 
-        (_, string error) =
-            await InProcess.EndAsync(1, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        await using InProcess restore =
+            InProcess.Start(_folder.Path, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        Assert.Equal(1, await restore.Exit);
+        string error = restore.Error.Text;
         aboutLarge = aboutLarge.Replace("VARIABLE", _variable, StringComparison.Ordinal);
         Assert.Contains($"500 (failed to restore from snapshot: {aboutLarge}", error.Split('\n')[^2], StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder.Path, "raftsim-*", SearchOption.AllDirectories));
     }
 
-    // Goal: an engine that needs files says what to do when there is no place for them.
     [Fact]
     public async Task An_engine_without_any_folder_names_the_cause()
     {

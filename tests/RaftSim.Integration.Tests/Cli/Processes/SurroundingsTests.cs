@@ -6,15 +6,13 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the program with outputs that fail, with stray signals, and without a current folder.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SurroundingsTests : IDisposable
 {
-    private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
-
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a server whose outputs hang or fail from the start answers, although it logs every request, and stops with 0.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -45,7 +43,6 @@ public sealed class SurroundingsTests : IDisposable
         }
     }
 
-    // Goal: the lines that could not be written are counted once the output works again.
     [Fact]
     public async Task Dropped_lines_are_counted()
     {
@@ -63,8 +60,8 @@ public sealed class SurroundingsTests : IDisposable
         await ((Lines)output.Inner).WaitForAsync("warning: 2 lines were dropped");
     }
 
-    // Goal: a server starts in a folder that was deleted, and survives the signals that Nomad survives.
     [FactOn(Systems.Unix)]
+    [Extended]
     public async Task A_server_survives_stray_signals()
     {
         await using ChildServer server = WithoutFolder("server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0");
@@ -79,7 +76,6 @@ public sealed class SurroundingsTests : IDisposable
         Assert.Equal(0, await server.TerminateAsync());
     }
 
-    // Goal: without a current folder, a relative path is refused by that cause.
     [Theory]
     [InlineData("cluster")]
     [InlineData("tls ca create")]
@@ -92,7 +88,7 @@ public sealed class SurroundingsTests : IDisposable
         StringComparison.Ordinal);
 
     private ChildServer WithoutFolder(string command) => ChildServer.Run(
-        _folder.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec dotnet '{_program}' {command}");
+        _folder.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec dotnet \"$PROGRAM\" {command}");
 
     private sealed class Broken(Func<bool> works) : TextSink(new Lines())
     {

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests how the two meanings of SIGHUP are distinguished.</summary>
 public sealed class TerminalWatchTests
 {
-    // Goal: the signal means a hang-up only if the terminal is lost at about the same time, before or after.
+    // The signal means a hang-up only if the terminal is lost at about the same time, before or after.
     [Theory]
     [InlineData(0, true)]
     [InlineData(1, true)]

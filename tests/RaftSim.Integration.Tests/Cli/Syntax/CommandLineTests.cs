@@ -11,7 +11,6 @@ public sealed class CommandLineTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: help shows every setting under a title, with its default.
     [Theory]
     [InlineData("cluster", "--base-port PORT", "[default: 4646]")]
     [InlineData("cluster", "--server-stabilization-time DURATION", "[default: 10s]")]
@@ -22,23 +21,21 @@ public sealed class CommandLineTests : IDisposable
     {
         await using InProcess run = InProcess.Start(_folder.Path, command, "--help");
 
-        Assert.Equal(0, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(0, await run.EndAsync());
         Assert.Contains(setting, run.Out.Text, StringComparison.Ordinal);
         Assert.Contains(byDefault, run.Out.Text, StringComparison.Ordinal);
         Assert.Contains("Autopilot loop:", run.Out.Text, StringComparison.Ordinal);
     }
 
-    // Goal: without arguments, the program shows its help.
     [Fact]
     public async Task Without_arguments_it_shows_help()
     {
         await using InProcess run = InProcess.Start(_folder.Path);
 
-        Assert.Equal(0, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(0, await run.EndAsync());
         Assert.Contains("cluster", run.Out.Text, StringComparison.Ordinal);
     }
 
-    // Goal: an invalid setting is reported in one line that names it and the rule, before anything starts.
     [Theory]
     [InlineData("clutser", "error: \"clutser\": no such command or option; did you mean \"cluster\"?")]
     [InlineData("cluster --sevrers 3", "error: \"--sevrers\": no such command or option; did you mean \"--servers\"?")]
@@ -101,7 +98,6 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal(line, await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
-    // Goal: for an invalid list of peers, the message names the rule that the list breaks.
     [Theory]
     [InlineData("s1=127.0.0.1:7001,s1=127.0.0.1:7002", "must not list s1=127.0.0.1:7002 twice")]
     [InlineData("s1=127.0.0.1:7001,127.0.0.1:7001", "must not list 127.0.0.1:7001 twice")]
@@ -120,7 +116,6 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal($"error: --peers \"{peers}\": {rule}", line);
     }
 
-    // Goal: the command line overrides the environment, which overrides the file. An error names the source that counts.
     [Fact]
     public async Task The_command_line_overrides_the_environment_which_overrides_the_file()
     {
@@ -136,7 +131,6 @@ public sealed class CommandLineTests : IDisposable
             _folder.Path, null, "cluster", "--ephemeral"));
     }
 
-    // Goal: the file may contain a list as a JSON array.
     [Fact]
     public async Task The_file_may_hold_the_peers_as_an_array()
     {
@@ -148,7 +142,7 @@ public sealed class CommandLineTests : IDisposable
             + "must not list s1=127.0.0.1:7002 twice", line);
     }
 
-    // Goal: the same holds for every list.
+    // The same holds for every list.
     [Fact]
     public async Task The_file_may_hold_the_zones_as_an_array()
     {
@@ -159,7 +153,7 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal("error: appsettings.json: RaftSim:RedundancyZones \"a,\": \"\" must not be empty", line);
     }
 
-    // Goal: a misspelt key is an error, because its setting would otherwise be ignored silently.
+    // A misspelt key is an error, because its setting would otherwise be ignored silently.
     [Theory]
     [InlineData("""{ "RaftSim": { "ElectonTimeout": "1s" } }""",
         "error: appsettings.json: RaftSim:ElectonTimeout is not a setting")]
@@ -183,19 +177,18 @@ public sealed class CommandLineTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: an unknown variable only causes a warning, because other programs may use the same prefix.
+    // An unknown variable only causes a warning, because other programs may use the same prefix.
     [Fact]
     public async Task An_unknown_variable_causes_a_warning()
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["RAFTSIM_ELECTON_TIMEOUT"] = "1s" };
         await using InProcess run = InProcess.StartWith(_folder.Path, environment, "cluster", "--ephemeral", "--servers", "x");
 
-        Assert.Equal(1, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(1, await run.EndAsync());
         Assert.StartsWith("warning: the environment variable RAFTSIM_ELECTON_TIMEOUT is not a setting and is ignored\n",
             run.Error.Text, StringComparison.Ordinal);
     }
 
-    // Goal: if the HTTP port is in use, the program ends with one line that names the address and the server.
     [Fact]
     public async Task An_HTTP_port_in_use_is_reported_in_one_line()
     {
@@ -209,7 +202,7 @@ public sealed class CommandLineTests : IDisposable
             + "the process that uses it", line);
     }
 
-    // Goal: the same holds for the Raft port.
+    // The same holds for the Raft port.
     [Fact]
     public async Task A_Raft_port_in_use_is_reported_in_one_line()
     {
@@ -222,7 +215,6 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal($"error: Raft address of s1: cannot listen at {other.LocalEndpoint}: the port is in use", line);
     }
 
-    // Goal: the data folder must be a folder, and the message names the path that is not.
     [Fact]
     public async Task A_data_folder_that_is_a_file_is_reported_in_one_line()
     {

@@ -11,6 +11,8 @@ using RaftSim.Simulation.Campaigns;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Gives damaged files to the commands of the simulator and of autopilot.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class FileFuzzTests
 {
     // Each word of a scenario is compared with all keywords, and each suggestion with all choices.
@@ -24,7 +26,6 @@ public sealed class FileFuzzTests
         "servers 5\nsettled\nname \"a b\" s2\nzone a s1\nversion 1.2.3\nupgrade-version 2 s1\nreplica s4\ndown s3\n",
     ];
 
-    // Goal: a scenario is refused in one line, or it is written again in a form that reads the same.
     [Fact]
     public void Any_scenario_is_read_or_refused() => _fuzz.Texts(_scenarios, static text =>
     {
@@ -40,7 +41,6 @@ public sealed class FileFuzzTests
         }
     });
 
-    // Goal: a scenario that was accepted has a world, which starts.
     [Fact]
     public void Any_accepted_scenario_starts()
     {
@@ -50,7 +50,6 @@ public sealed class FileFuzzTests
         Assert.All(accepted.Take(25), static scenario => scenario.World().Run(Duration.Milliseconds(1)));
     }
 
-    // Goal: results of a campaign are merged and printed, or refused in one line.
     [Fact]
     public void Any_results_are_merged_or_refused()
     {
@@ -81,7 +80,6 @@ public sealed class FileFuzzTests
         });
     }
 
-    // Goal: each line for `autopilot evaluate` is answered or refused.
     [Theory]
     [InlineData("next-state")]
     [InlineData("reconcile")]

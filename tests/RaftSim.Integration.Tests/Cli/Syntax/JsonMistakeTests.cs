@@ -5,7 +5,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests how mistakes in files of JSON that users write are reported.</summary>
 public sealed class JsonMistakeTests
 {
-    // Goal: the line names the member and the place as an editor counts it, and no type of the program.
     [Theory]
     [InlineData(
         "{\"Tokens\":[\n{\"ExpirationTime\":\"2040-01-02 03:04\"}]}",

@@ -9,7 +9,6 @@ public sealed class MistakeTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: for a mistyped word, the program suggests the most similar one, at every level.
     [Theory]
     [InlineData("operator rat", "rat", "raft")]
     [InlineData("operator raft lst-peers", "lst-peers", "list-peers")]
@@ -28,7 +27,6 @@ public sealed class MistakeTests : IDisposable
             await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
-    // Goal: if no word is similar, the program suggests none and refers to the help instead.
     [Theory]
     [InlineData("xyzzy", "\"xyzzy\": no such command or option; raftsim --help shows the usage")]
     [InlineData("completion tcsh", "\"tcsh\": no such command or option; raftsim completion --help shows the usage")]
@@ -40,7 +38,6 @@ public sealed class MistakeTests : IDisposable
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
-    // Goal: every option can have one dash or two, with its value after a space or an equals sign.
     [Theory]
     [InlineData("cluster", "-servers=x")]
     [InlineData("cluster", "-servers", "x")]
@@ -51,7 +48,6 @@ public sealed class MistakeTests : IDisposable
             "error: --servers \"x\": must be a number from 1 to 9", await InProcess.FailAsync(_folder.Path, null, command));
     }
 
-    // Goal: a command that only groups other commands lists them.
     [Theory]
     [InlineData("operator", "raft ")]
     [InlineData("operator raft", "transfer-leadership ")]

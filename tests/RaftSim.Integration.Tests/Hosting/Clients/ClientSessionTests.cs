@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests sessions as programs use them. Source: dissertation §6.3.</summary>
 public sealed class ClientSessionTests
 {
-    // Goal: while leaders are killed and restarted, every command of a session gets a result and is added to the sum once.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Every_command_is_applied_once_while_leaders_die(string engine)
@@ -36,7 +35,6 @@ public sealed class ClientSessionTests
         Assert.Equal(6 * 210, SumMachine.SumOf(sum));
     }
 
-    // Goal: if a reply is lost, the session repeats the command and gets the result from the same index.
     [Fact]
     public async Task A_lost_answer_is_recovered_by_a_retry()
     {
@@ -54,7 +52,6 @@ public sealed class ClientSessionTests
         Assert.Equal(2, forgetful.Lost.Count);
     }
 
-    // Goal: a session follows its list of servers, as that of a local cluster grows and shrinks.
     [Fact]
     public async Task A_server_that_is_listed_later_is_asked()
     {
@@ -77,7 +74,7 @@ public sealed class ClientSessionTests
         Assert.IsType<CommandReply>(await reply.WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: a command that the caller's token does not allow is not repeated. But one server may not know the token yet.
+    // A command that the caller's token does not allow is not repeated. But one server may not know the token yet.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -98,8 +95,6 @@ public sealed class ClientSessionTests
         Assert.Equal(0, first.Waiting);
     }
 
-    // Goal: if time for repetitions runs out, the caller gets the reason. The outcome is unknown if any attempt may
-    // have been carried out.
     [Fact]
     public async Task A_command_that_times_out_ends_with_the_correct_outcome()
     {
@@ -126,7 +121,7 @@ public sealed class ClientSessionTests
         Assert.Equal(new ErrorReply(ServerErrorKind.SessionGone, "gone"), await reply);
     }
 
-    // Goal: the session never sends a command so far after the oldest open one that the cluster could forget it. The
+    // The session never sends a command so far after the oldest open one that the cluster could forget it. The
     // next command waits until the oldest one ends.
     [Fact]
     public async Task Commands_beyond_the_window_wait()
@@ -146,8 +141,6 @@ public sealed class ClientSessionTests
         Assert.IsType<CommandReply>(await replies[0]);
     }
 
-    // Goal: while no server answers, a command beyond the window ends as busy after the time for repetitions. Later commands get
-    // their turn.
     [Fact]
     public async Task A_command_does_not_wait_forever_for_its_turn()
     {
@@ -170,23 +163,22 @@ public sealed class ClientSessionTests
         Assert.False(next.IsCompleted);
     }
 
-    // Goal: many more callers than the window allows are served in their order, each once. A free place wakes only one of them.
     [Fact]
     public async Task Many_callers_are_served_in_their_order()
     {
         const int Count = 20_000;
         Immediate server = new(_ => new CommandReply(new(9), default));
-        ClientSession session = await ClientSession.OpenAsync([server], new() { KeepsAlive = false }).WaitAsync(Quick.SafetyNet);
+        ClientSession session =
+            await ClientSession.OpenAsync([server], new() { KeepsAlive = false, Time = new FakeTimeProvider() });
         Task<ServerReply>[] replies = [.. Enumerable.Range(0, Count).Select(_ => session.ProposeAsync(default))];
 
-        await Task.WhenAll(replies).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(replies);
 
         Assert.Equal(
             Enumerable.Range(1, Count).Select(number => (ulong)number),
             server.Requests.OfType<ProposeRequest>().Select(request => request.Session!.Value.Number).Order());
     }
 
-    // Goal: a caller that gives up while it waits does not use up a place, and the callers after it get theirs.
     [Fact]
     public async Task A_cancelled_caller_uses_no_sequence_number()
     {
@@ -209,8 +201,6 @@ public sealed class ClientSessionTests
         Assert.All(first.Take(2), reply => Assert.IsType<CommandReply>(reply.Result));
     }
 
-    // Goal: a session is kept alive if it was unused for a third of its lifetime. Only a successful use counts, from
-    // the time of its request.
     [Fact]
     public async Task A_session_is_renewed_a_third_of_its_lifetime_after_its_last_use()
     {
@@ -236,7 +226,6 @@ public sealed class ClientSessionTests
         Assert.Equal(1, server.Waiting);
     }
 
-    // Goal: an expired session is not kept alive any longer.
     [Fact]
     public async Task An_expired_session_is_not_renewed()
     {
@@ -253,7 +242,6 @@ public sealed class ClientSessionTests
         await disposed;
     }
 
-    // Goal: when a session is disposed, the first server that can closes it, and it is not kept alive meanwhile.
     [Fact]
     public async Task A_disposed_session_is_closed_through_a_live_server()
     {
@@ -271,7 +259,6 @@ public sealed class ClientSessionTests
         Assert.Equal([new CloseSessionRequest(session.Id)], second.Requests);
     }
 
-    // Goal: an invalid value is refused with its rule before any request is sent.
     [Fact]
     public async Task An_invalid_value_is_refused_with_its_name()
     {

@@ -9,7 +9,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the session that <c>AddRaftServer</c> registers, with typed commands and events.</summary>
 public sealed partial class InjectedSessionTests
 {
-    // Goal: callers share one session that opens when it is needed, and get a new one after its end.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_session_opens_and_opens_again(string engine)

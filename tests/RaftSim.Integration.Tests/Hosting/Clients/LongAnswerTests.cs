@@ -7,21 +7,20 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Commands of a session that overtake each other, with answers that are too long to remember together.</summary>
 public sealed class LongAnswerTests
 {
-    // Goal: a command is applied although later ones have overtaken it, and none of those is applied twice.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task An_overtaken_command_is_applied(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new Talkative(), engine: engine);
+        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => LongResults(), engine: engine);
         Assert.Equal(["applied", "applied", "applied", "forgotten"], await ProposeAsync(cluster, 2, 3, 1, 2));
     }
 
-    // Goal: all servers decide alike during an upgrade, so the rule of the older release holds while one of them runs it.
+    // All servers decide alike during an upgrade, so the rule of the older release holds while one of them runs it.
     [Fact]
     public async Task Servers_of_two_releases_decide_alike()
     {
         LoopbackHub hub = new();
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new Talkative(), configure: options =>
+        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => LongResults(), configure: options =>
         {
             options.Address = new($"{options.Name}:1");
             options.Transport = received => hub.Connect(options.Address, envelope => received(
@@ -51,8 +50,5 @@ public sealed class LongAnswerTests
         return outcomes;
     }
 
-    private sealed class Talkative : IStateMachine
-    {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => result.Write(new byte[600_000]);
-    }
+    private static StubStateMachine LongResults() => new() { OnApply = static (_, result) => result.Write(new byte[600_000]) };
 }

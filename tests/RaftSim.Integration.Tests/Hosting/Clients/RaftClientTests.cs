@@ -12,7 +12,6 @@ public sealed class RaftClientTests
 {
     private static readonly byte[] _question = [1];
 
-    // Goal: a program gets the client of its server, and commands, queries and sessions return the state machine's answers.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_program_applies_commands_and_asks_queries(string engine)
@@ -41,7 +40,6 @@ public sealed class RaftClientTests
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(raft.ApplyAsync(_question))).Error);
     }
 
-    // Goal: the client works through a server in another process, whose reasons arrive as well.
     [Fact]
     public async Task The_client_works_over_gRPC()
     {
@@ -61,7 +59,6 @@ public sealed class RaftClientTests
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(new RaftClient(gone).QueryAsync(_question))).Error);
     }
 
-    // Goal: without a majority, callers learn that nothing was done, and can still ask the server's own state.
     [Fact]
     public async Task Without_a_majority_only_stale_queries_are_answered()
     {
@@ -81,13 +78,14 @@ public sealed class RaftClientTests
         Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: an answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
+    // An answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
     // Only the follower of an older leader forwards queries.
     [Fact]
     public async Task A_large_answer_is_not_forwarded()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: _ => new Verbose(), configure: QueryPlaceTests.AmongOlderServers(new() { EncodesMessages = true }));
+            stateMachine: _ => OversizedResults(),
+            configure: QueryPlaceTests.AmongOlderServers(new() { EncodesMessages = true }));
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         ReadOnlyMemory<byte> answer = await new RaftClient(leader).QueryAsync(_question).WaitAsync(Quick.SafetyNet);
         Assert.Equal(Limits.MessageBytesMax, answer.Length);
@@ -98,7 +96,6 @@ public sealed class RaftClientTests
             "an answer of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
     }
 
-    // Goal: a command that no server accepts is refused before it is sent, in a session as well.
     [Fact]
     public async Task A_command_that_is_too_large_is_not_sent()
     {
@@ -119,7 +116,6 @@ public sealed class RaftClientTests
         Assert.Equal("command of 1048577 bytes: at most 1048576 are allowed", failures[0].Message);
     }
 
-    // Goal: every kind of error has a reason for programs, and only those that did nothing and may pass are transient.
     [Theory]
     [InlineData(ServerErrorKind.Refused, RaftRequestError.Refused, false)]
     [InlineData(ServerErrorKind.NotFound, RaftRequestError.Refused, false)]
@@ -153,16 +149,6 @@ public sealed class RaftClientTests
             Task.FromResult<ServerReply>(error);
     }
 
-    private sealed class Verbose : IStateMachine
-    {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
-        {
-        }
-
-        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
-        {
-            result.GetSpan(Limits.MessageBytesMax);
-            result.Advance(Limits.MessageBytesMax);
-        }
-    }
+    private static StubStateMachine OversizedResults() =>
+        new() { OnQuery = static (_, result) => result.Write(new byte[Limits.MessageBytesMax]) };
 }

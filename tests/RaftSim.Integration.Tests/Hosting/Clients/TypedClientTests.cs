@@ -7,7 +7,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests typed calls to a real server.</summary>
 public sealed partial class TypedClientTests
 {
-    // Goal: every typed call returns the state machine's answer, and a malformed command is refused without harm.
     [Fact]
     public async Task Typed_calls_reach_a_typed_state_machine()
     {

@@ -6,8 +6,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests indexes and watches of <see cref="RaftClient"/> on real servers.</summary>
 public sealed class WatchTests
 {
-    // Goal: every server can wait for the index of a write, and its own state then has the write. A reader that moves from server
-    // to server gets each event once, also those of Wake.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_reader_moves_between_servers(string engine)
@@ -31,7 +29,6 @@ public sealed class WatchTests
         Assert.EndsWith(": rang", (await ReadAsync(new(cluster.Servers[0]), place, 1))[0], StringComparison.Ordinal);
     }
 
-    // Goal: a watch ends when its server stops, and continues after the restart without repeating an event.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task No_event_comes_twice_after_a_restart(string engine)
@@ -50,8 +47,6 @@ public sealed class WatchTests
         Assert.Equal([$"{unseen}: 0", $"{await WriteAsync(cluster)}: 0"], await continued);
     }
 
-    // Goal: a restore that is verified and dropped leaves a watch alone. One that is committed ends it, and the reader continues
-    // from the state that it reads then, at indexes above those of the archive.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Only_a_committed_restore_ends_a_watch(string engine)
@@ -77,7 +72,6 @@ public sealed class WatchTests
         Assert.Equal([$"{written.Index}: 0"], await ReadAsync(raft, state.Index, 1));
     }
 
-    // Goal: waiting outlasts the time limit of a request, and ends with its token.
     [Fact]
     public async Task Waiting_ends_only_with_its_token()
     {
@@ -95,18 +89,18 @@ public sealed class WatchTests
         }
     }
 
-    // Goal: callers that wait have a limit of their own, so they keep no write out.
+    // Callers that wait have a limit of their own, so they keep no write out.
     [Fact]
     public async Task Waiting_callers_keep_no_write_out()
     {
-        await using ServerHost host = Quick.Alone(new NewsMachine(), options => options.RequestTimeout = Duration.Seconds(3_600));
+        await using ServerHost host = Quick.Alone(new NewsMachine(), Quick.NoRequestTimeout);
         await host.StartAsync().WaitAsync(Quick.SafetyNet);
         RaftClient raft = new(host);
         LogIndex far = new(20);
         Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
-        Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far).WaitAsync(Quick.SafetyNet)));
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.Tell()))).WaitAsync(Quick.SafetyNet);
-        await all.WaitAsync(Quick.SafetyNet);
+        Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far)));
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.Tell())));
+        await all;
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>

@@ -9,7 +9,6 @@ public sealed class AccessClusterTests
 {
     private const string Configuration = "/v1/operator/autopilot/configuration";
 
-    // Goal: the first token makes all others, each server knows them, and a deleted one ends. The secret is shown once.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Tokens_are_valid_on_every_server(string engine)
@@ -57,7 +56,6 @@ public sealed class AccessClusterTests
         await UntilAsync(cluster, second, board, 403);
     }
 
-    // Goal: tokens that have expired do not fill the space for all tokens.
     [Fact]
     public async Task Creating_a_token_deletes_the_expired_ones()
     {

@@ -10,7 +10,6 @@ public sealed class EveryServerTests
     // More than the failure timeout, so that a report cannot rest on what a server heard at its start.
     private static readonly TimeSpan _calm = TimeSpan.FromSeconds(1.5);
 
-    // Goal: leader and followers report the truth: in a healthy cluster, with a dead server, and after its return.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Every_server_reports_the_truth_about_the_others(string engine)

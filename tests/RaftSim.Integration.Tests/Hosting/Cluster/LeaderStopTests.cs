@@ -6,8 +6,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests real servers over TCP. The leader stops or crashes while callers write through the other servers.</summary>
 public sealed class LeaderStopTests
 {
-    // Goal: a leader transfers leadership before it stops. Once it is down, another server already leads, and all
-    // writes have succeeded.
     [Fact]
     public async Task When_a_stopped_leader_is_down_another_server_leads_already()
     {
@@ -26,7 +24,7 @@ public sealed class LeaderStopTests
         Assert.Equal(Enumerable.Range(3, 40).Select(i => (long)i), replies.Select(SumMachine.SumOf).Order());
     }
 
-    // Goal: if the leader crashes, no caller has to wait for the request timeout, which is very long here, and every
+    // If the leader crashes, no caller has to wait for the request timeout, which is very long here, and every
     // caller gets a correct reply.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -55,7 +53,7 @@ public sealed class LeaderStopTests
         Assert.InRange(sum, 2 + done, 2 + done + unknown);
     }
 
-    // Goal: when the leader's process has ended, the others do not wait for the election timeout, which is very long here.
+    // When the leader's process has ended, the others do not wait for the election timeout, which is very long here.
     [Fact]
     public async Task When_the_leader_dies_another_server_leads_before_the_election_timeout()
     {

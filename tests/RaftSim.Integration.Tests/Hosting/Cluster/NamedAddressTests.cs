@@ -9,7 +9,6 @@ public sealed class NamedAddressTests
 {
     private static int _networks;
 
-    // Goal: a server joins by a name whose first records are itself and another server that waits to join.
     [TheoryOn(Systems.Linux)]
     [ClassData(typeof(Engines))]
     public async Task A_join_tries_every_record_of_a_name(string engine)
@@ -28,7 +27,6 @@ public sealed class NamedAddressTests
         await servers.VotersAsync(joiner, 2);
     }
 
-    // Goal: a listed server is reached although the first record of its name leads to another server.
     [FactOn(Systems.Linux)]
     public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
@@ -50,7 +48,6 @@ public sealed class NamedAddressTests
             tcp with { Resolve = name => Task.FromResult<IPAddress[]>([records[0], records[name[1] - '0']]) };
     }
 
-    // Goal: servers form a cluster although their lists spell the same addresses differently.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Lists_may_spell_an_address_differently(string engine)

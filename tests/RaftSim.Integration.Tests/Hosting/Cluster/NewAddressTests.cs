@@ -21,8 +21,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     private string _engine = Engines.Builtin;
     private Action<RaftServerOptions>? _configure;
 
-    // Goal: after a whole cluster returns at new addresses, it has a leader and its data, and the configuration
-    // contains the new addresses.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_cluster_continues_when_all_its_servers_have_new_addresses(string engine)
@@ -38,10 +36,9 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).SequenceEqual(moved));
     }
 
-    // Goal: a cluster that has moved is an ordinary cluster. It restarts from snapshots, a new server can take the address
-    // that another one had before, and it can move again.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_cluster_that_has_moved_can_replace_a_server_and_move_again(string engine)
     {
         _engine = engine;
@@ -71,9 +68,9 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).Order().SequenceEqual(again));
     }
 
-    // Goal: two servers find each other after they have swapped their addresses.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_cluster_continues_when_its_servers_have_swapped_addresses(string engine)
     {
         _engine = engine;
@@ -87,7 +84,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).Order().SequenceEqual(old));
     }
 
-    // Goal: a single server becomes leader at its new address, and reports that address.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_lone_server_corrects_its_own_address(string engine)
@@ -100,10 +96,9 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await UntilAsync(async () => (await AddressesAsync(servers[0])).SequenceEqual(["a:2"]));
     }
 
-    // Goal: one of three servers returns at an address that the others do not know. They accept it, and it votes
-    // and can lead again.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_server_that_returns_at_an_unlisted_address_votes_again(string engine)
     {
         _engine = engine;
@@ -118,7 +113,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         await WriteAsync([servers[2]], 2);
     }
 
-    // Goal: a copy of a data folder that runs alongside its original is never accepted, and both servers report the reason.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_copy_beside_its_original_is_rejected_on_both_sides(string engine)

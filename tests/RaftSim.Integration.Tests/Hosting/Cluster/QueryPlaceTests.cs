@@ -8,12 +8,11 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests which server answers a linearizable query.</summary>
 public sealed class QueryPlaceTests
 {
-    // Goal: each server answers from its own state machine, and sees the write that the leader has just acknowledged.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_server_that_was_asked_answers(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: name => new Signer(name), engine: engine);
+        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: name => Signing(name), engine: engine);
         await using ClientSession session = await ClientSession.OpenAsync([.. cluster.Servers]).WaitAsync(Quick.SafetyNet);
         int count = 0;
         foreach (LocalServer server in cluster.Servers)
@@ -26,22 +25,21 @@ public sealed class QueryPlaceTests
         }
     }
 
-    // Goal: an older leader gives no read index, so its followers forward their queries.
+    // An older leader gives no read index, so its followers forward their queries.
     [Fact]
     public async Task An_older_leader_answers_for_its_followers()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: name => new Signer(name), configure: AmongOlderServers(new()));
+            stateMachine: name => Signing(name), configure: AmongOlderServers(new()));
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal($"{leader.Name} 0", await AskAsync(cluster.Servers.First(server => server != leader)));
     }
 
-    // Goal: a follower that does not know yet what its leader can do still answers, if the leader gives read indexes.
     [Fact]
     public async Task A_follower_answers_before_it_knows_of_an_upgrade()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: name => new Signer(name), configure: Changing(new() { EncodesMessages = true }, AnnouncedAsOlder));
+            stateMachine: name => Signing(name), configure: Changing(new() { EncodesMessages = true }, AnnouncedAsOlder));
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer follower = cluster.Servers.First(server => server != leader);
         Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
@@ -66,14 +64,14 @@ public sealed class QueryPlaceTests
     private static async Task<string> AskAsync(LocalServer server) =>
         Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).WaitAsync(Quick.SafetyNet)).Span);
 
-    // Answers with the name of its server and the number of commands.
-    private sealed class Signer(string name) : IStateMachine
+    // Responds with the name of its server and the number of commands.
+    private static StubStateMachine Signing(string name)
     {
-        private int _count;
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _count++;
-
-        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-            result.Write(Encoding.UTF8.GetBytes($"{name} {_count}"));
+        int count = 0;
+        return new()
+        {
+            OnApply = (_, _) => count++,
+            OnQuery = (_, result) => result.Write(Encoding.UTF8.GetBytes($"{name} {count}")),
+        };
     }
 }

@@ -7,9 +7,9 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>The server that formed a cluster returns with an empty disk and its first options.</summary>
 public sealed class SecondClusterTests
 {
-    // Goal: a server that listens before it forms a cluster hears that it had one, and joins that.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_founder_that_listens_first_joins_its_cluster_again(string engine)
     {
         await using HandMadeServers servers = new(engine);
@@ -19,9 +19,9 @@ public sealed class SecondClusterTests
         await servers.VotersAsync(back, 3);
     }
 
-    // Goal: if the server has formed a second cluster, both sides say so, and it gives out no first token meanwhile.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_second_cluster_is_reported_and_gives_out_no_token(string engine)
     {
         await using HandMadeServers servers = new(engine);
@@ -40,7 +40,7 @@ public sealed class SecondClusterTests
         await servers.UntilAsync(async () => (await api.SendAsync("POST", "/v1/acl/bootstrap")).Status == 200);
     }
 
-    // Goal: a cluster that cannot admit the new server at its member's address keeps it from forming only while it writes there.
+    // A cluster that cannot admit the new server at its member's address keeps it from forming only while it writes there.
     [Fact]
     public async Task A_server_forms_its_cluster_when_the_other_one_has_stopped_writing()
     {

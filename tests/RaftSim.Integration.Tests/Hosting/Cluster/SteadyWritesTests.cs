@@ -4,11 +4,12 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests health under writes. DotNext's slow answers count as ill health, so no other test runs meanwhile.</summary>
-[Collection(Alone.Name)]
+/// <summary>Tests health under writes. DotNext's slow responses count as ill health, so the class is exclusive.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class SteadyWritesTests
 {
-    // Goal: while callers write all the time, a healthy cluster stays so for as long as it keeps its leader.
+    // While callers write all the time, a healthy cluster stays so for as long as it keeps its leader.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Steady_writes_leave_a_cluster_healthy(string engine)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -14,6 +15,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
 {
     private const string Manager = "5d1f6c0e-7a52-4c1b-9e43-0b6f2a8d7c11";
+    private const string Settings = "/v1/operator/autopilot/configuration";
 
     private static readonly string[] _addresses = ["127.0.0.1:24101", "127.0.0.1:24111", "127.0.0.1:24121"];
 
@@ -35,7 +37,6 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the cluster continues with its servers, settings and indexes, and accepts new settings.
     [Theory]
     [InlineData("release-0.1.0", Engines.Builtin, 3, 133, "aea8e009 bdabfa38 e683736c")]
     [InlineData("access-builtin", Engines.Builtin, 4, 137, "bf3d5818 caaf8dd0 f6467e11")]
@@ -52,7 +53,6 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         Assert.Equal(ids.Split(' '), _servers.Select(static server => server.Status.Id.Value[..8]).Order(StringComparer.Ordinal));
     }
 
-    // Goal: stored tokens and policies keep their effect, in the folders and in the archive of format 1 beside them.
     [Theory]
     [InlineData("access-builtin", Engines.Builtin, "6c516032-0bb7-4995-b2f8-915550b796ca")]
     [InlineData("access-dotnext", Engines.DotNext, "1a885511-8531-4c48-9798-21a3b282e4e0")]
@@ -65,7 +65,7 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         await RequireAccessAsync(api, reader, trailingLogs: 1_099);
     }
 
-    // Goal: an archive of format 2 brings its settings, tokens and policies into another cluster.
+    // An archive of format 2 brings its settings, tokens and policies into another cluster.
     [Fact]
     public async Task An_archive_of_format_2_is_restored()
     {
@@ -75,7 +75,7 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         await RequireAccessAsync(api, "6c516032-0bb7-4995-b2f8-915550b796ca", trailingLogs: 1_129);
     }
 
-    // Goal: variables and a held lock come back from a snapshot with the log after it, and from an archive. An archive without a
+    // Variables and a held lock come back from a snapshot with the log after it, and from an archive. An archive without a
     // state machine leaves none.
     [Theory]
     [InlineData(Engines.Builtin, 5)]
@@ -93,7 +93,6 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         await RequireVariablesAsync(api, index, "app/count", "app/db", "app/gone", "locks/job");
     }
 
-    // Goal: a cluster that had no state machine has no variables, and takes its first one.
     [Theory]
     [InlineData("release-0.1.0", Engines.Builtin)]
     [InlineData("access-dotnext", Engines.DotNext)]
@@ -106,6 +105,62 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         Assert.True(written.Status == 200, written.Text);
         Assert.Equal(["first"], await PathsAsync(api));
     }
+
+    // The JSON file beside each archive records what that release had stored.
+    [Theory]
+    [InlineData("0.2.0", Engines.Builtin)]
+    [InlineData("0.2.0", Engines.DotNext)]
+    [InlineData("0.3.0", Engines.Builtin)]
+    [InlineData("0.3.0", Engines.DotNext)]
+    public async Task Everything_that_a_release_stored_is_read_back(string release, string engine)
+    {
+        string name = $"release-{release}-{engine}";
+        JsonNode expected = JsonNode.Parse(Archives.Stored(name + ".json"))!;
+        string reader = $"{expected["reader"]}";
+        await StartAsync(name, engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
+
+        Assert.Equal(Strings(expected["ids"]), _servers.Select(static server => server.Status.Id.Value).Order());
+        AssertFields(expected["configuration"], await GetAsync(Settings, reader));
+        Assert.Equal(Strings(expected["policies"]), Strings(await GetAsync("/v1/acl/policies"), "Name"));
+        Assert.Equal(403, (await api.SendAsync("GET", "/v1/acl/tokens", null, ("X-Nomad-Token", reader))).Status);
+        await RequireAsync("app/db", "app/large", "app/late");
+
+        await RestoreAsync(api, await File.ReadAllBytesAsync(Path.Combine(_folder.Path, "backup.snap")));
+        AssertFields(expected["backup"], await GetAsync(Settings, reader));
+        await RequireAsync("app/db", "app/large");
+
+        async Task RequireAsync(params string[] paths)
+        {
+            Assert.Equal([.. paths, "jobs/nightly"], Strings(await GetAsync("/v1/vars"), "Path"));
+            Assert.Equal($"{expected["lock"]}", $"{(await GetAsync("/v1/var/jobs/nightly"))["Lock"]!["ID"]}");
+            foreach (string path in paths)
+            {
+                JsonNode variable = await GetAsync($"/v1/var/{path}");
+                if (variable["Items"]!["text"] is { } text)
+                {
+                    // Only the length of the large item is recorded.
+                    variable["Items"]!["text"] = $"{text}".Count('x');
+                }
+
+                AssertFields(expected["variables"]![path], variable);
+            }
+        }
+
+        async Task<JsonNode> GetAsync(string path, string token = Manager)
+        {
+            Reply reply = await api.SendAsync("GET", path, null, ("X-Nomad-Token", token));
+            Assert.True(reply.Status == 200, reply.Text);
+            return JsonNode.Parse(reply.Text)!;
+        }
+    }
+
+    private static IEnumerable<string> Strings(JsonNode? array, string? field = null) =>
+        array!.AsArray().Select(item => $"{(field is null ? item : item![field])}");
+
+    private static void AssertFields(JsonNode? expected, JsonNode actual) => Assert.All(
+        expected!.AsObject(),
+        field => Assert.True(JsonNode.DeepEquals(field.Value, actual[field.Key]), $"{field.Key} is {actual[field.Key]}"));
 
     private static async Task<string[]> PathsAsync(ApiServer api) =>
     [
@@ -137,7 +192,6 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
 
     private static async Task RequireAccessAsync(ApiServer api, string reader, int trailingLogs)
     {
-        const string Settings = "/v1/operator/autopilot/configuration";
         Reply policies = await api.SendAsync("GET", "/v1/acl/policies", null, ("X-Nomad-Token", Manager));
         Assert.Equal(
             ["board", "twice"],

@@ -13,8 +13,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests a server inside another program: AddRaftServer and MapOperatorApi.</summary>
 public sealed class AddRaftServerTests
 {
-    // Goal: an ordinary ASP.NET program can host a server and the API alongside its own pages, and the server uses the
-    // program's state machine.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task An_ASP_NET_program_hosts_a_server_beside_its_own_endpoints(string engine)
@@ -44,7 +42,6 @@ public sealed class AddRaftServerTests
         await app.Services.GetRequiredService<ServerHost>().Completion.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: a state machine that is registered as one on disk is opened and closed by the server, even without a data folder.
     [Fact]
     public async Task A_state_machine_on_disk_is_found()
     {
@@ -57,7 +54,6 @@ public sealed class AddRaftServerTests
         Assert.True(machine.IsDisposed);
     }
 
-    // Goal: invalid settings stop the program before it opens anything, and the message names the value and the rule.
     [Fact]
     public async Task Wrong_options_fail_the_start_with_value_and_rule()
     {
@@ -80,7 +76,7 @@ public sealed class AddRaftServerTests
             wrong.Failures);
     }
 
-    // Goal: if a server fails, its program stops, which is the default behaviour of the host.
+    // If a server fails, its program stops, which is the default behaviour of the host.
     [Fact]
     public async Task A_server_that_fails_stops_its_program()
     {

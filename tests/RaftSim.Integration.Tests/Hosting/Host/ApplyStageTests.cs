@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the thread that runs a state machine.</summary>
 public sealed class ApplyStageTests
 {
-    // Goal: a snapshot is read while the state machine is busy, so a state machine that always is still gets snapshots.
+    // A snapshot is read while the state machine is busy, so a state machine that always is still gets snapshots.
     [Fact]
     public async Task A_state_is_read_while_commands_are_applied()
     {
@@ -26,7 +26,6 @@ public sealed class ApplyStageTests
         await stage.Ended.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: a slow read of one state delays neither the capture and release of another nor the commands after them.
     [Fact]
     public async Task Commands_do_not_wait_for_a_slow_read()
     {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Runtime;
@@ -16,7 +15,7 @@ public sealed class BatchTests
 
     public BatchTests() => _inbox = new(new MonotonicClock(_time), 10);
 
-    // Goal: other inputs pass held requests, so a round for an acknowledgement does not split a batch.
+    // Other inputs pass held requests, so a round for an acknowledgement does not split a batch.
     [Fact]
     public async Task Held_requests_are_processed_together_after_their_release()
     {
@@ -30,7 +29,7 @@ public sealed class BatchTests
         Assert.Equal("Requested Requested", await TakeAsync());
     }
 
-    // Goal: a thread pool that never gets to the release delays a request only until the limit, which later ones do not extend.
+    // A thread pool that never gets to the release delays a request only until the limit, which later ones do not extend.
     [Fact]
     public async Task A_request_is_held_no_longer_than_the_limit()
     {
@@ -47,7 +46,7 @@ public sealed class BatchTests
         Assert.Equal("Requested Requested", await taken);
     }
 
-    // Goal: a server that stops has seen all requests that it accepted before, so it can still answer them.
+    // A server that stops has seen all requests that it accepted before, so it can still answer them.
     [Fact]
     public async Task A_stop_comes_after_the_held_requests()
     {
@@ -57,7 +56,6 @@ public sealed class BatchTests
         Assert.Equal("Requested StopRequested", await TakeAsync());
     }
 
-    // Goal: commands of a caller that does not wait between them keep their order, however they are batched.
     [Fact]
     public async Task Commands_enter_the_log_in_the_order_of_their_calls()
     {
@@ -73,7 +71,6 @@ public sealed class BatchTests
         Assert.Equal(indexes.Order(), indexes);
     }
 
-    // Goal: commands wait while an earlier one is unanswered, and each of the documented causes alone sends them to the log.
     [Theory]
     [InlineData("answer")]
     [InlineData("cancel")]
@@ -82,14 +79,14 @@ public sealed class BatchTests
     [InlineData("time")]
     public async Task Commands_wait_for_the_previous_one_until_their_batch_is_due(string cause)
     {
-        using ManualResetEventSlim mayApply = new();
+        using Gate apply = new();
         using CancellationTokenSource caller = new();
-        StuckMachine machine = new(mayApply);
+        StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
         await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
         server.HoldMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         _ = server.RequestAsync(SumMachine.Add(1), caller.Token);
-        await machine.Begun.Task.WaitAsync(Quick.SafetyNet);
+        await apply.WhenReachedAsync();
         await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(Quick.SafetyNet);
         LogIndex before = server.Status.LastIndex;
         Task<ServerReply>[] held = [.. Enumerable.Range(0, 63).Select(_ => server.RequestAsync(SumMachine.Add(1)))];
@@ -97,7 +94,7 @@ public sealed class BatchTests
 
         await (cause switch
         {
-            "answer" => Task.Run(mayApply.Set),
+            "answer" => Task.Run(apply.Open),
             "cancel" => caller.CancelAsync(),
             "full batch" => Task.FromResult(server.RequestAsync(SumMachine.Add(1))),
             "other request" => server.RequestAsync(new GetRaftConfigurationRequest(true)),
@@ -105,11 +102,10 @@ public sealed class BatchTests
         });
 
         await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(Quick.SafetyNet);
-        mayApply.Set();
+        apply.Open();
         Assert.All(await Task.WhenAll(held).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<CommandReply>(reply));
     }
 
-    // Goal: deferred inputs start no round. Each of the documented causes alone sends them into one, in their order.
     [Theory]
     [InlineData("time", "Requested Requested")]
     [InlineData("end", "Requested Requested")]
@@ -141,22 +137,25 @@ public sealed class BatchTests
         Assert.Equal(expected, await taken);
     }
 
-    // Goal: an answer that waits for those of later queries reaches its caller even if the next query never ends.
     [Fact]
     public async Task A_slow_query_does_not_keep_the_answer_to_an_earlier_one()
     {
-        using ManualResetEventSlim mayApply = new();
+        using Gate apply = new();
         using ManualResetEventSlim mayAnswer = new();
-        StuckMachine machine = new(mayApply, mayAnswer);
+        StubStateMachine machine = new()
+        {
+            OnApply = (_, _) => apply.Pass(),
+            OnQuery = (query, _) => mayAnswer.Wait(query.IsEmpty ? 0 : Timeout.Infinite),
+        };
         await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         _ = server.RequestAsync(SumMachine.Add(1));
-        await machine.Begun.Task.WaitAsync(Quick.SafetyNet);
+        await apply.WhenReachedAsync();
         Task<ServerReply> quick = server.RequestAsync(new QueryRequest(default));
         Task<ServerReply> slow = server.RequestAsync(new QueryRequest(new byte[1]));
         await server.RequestAsync(new GetRaftConfigurationRequest(false)).WaitAsync(Quick.SafetyNet);
 
-        mayApply.Set();
+        apply.Open();
 
         Assert.IsType<QueryReply>(await quick.WaitAsync(Quick.SafetyNet));
         mayAnswer.Set();
@@ -179,25 +178,6 @@ public sealed class BatchTests
             ITimer timer = base.CreateTimer(callback, state, dueTime, period);
             Timers.Writer.TryWrite(dueTime);
             return timer;
-        }
-    }
-
-    private sealed class StuckMachine(ManualResetEventSlim mayApply, ManualResetEventSlim? mayAnswer = null) : IStateMachine
-    {
-        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
-        {
-            Begun.TrySetResult();
-            mayApply.Wait();
-        }
-
-        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
-        {
-            if (!query.IsEmpty)
-            {
-                mayAnswer?.Wait();
-            }
         }
     }
 }

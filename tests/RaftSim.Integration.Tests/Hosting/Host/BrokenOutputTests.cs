@@ -11,12 +11,12 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
     private readonly ListeningLogger _log = new();
     private bool _hangs;
 
-    // Goal: a cluster forms, replaces its leader and writes while all output hangs or fails. Entries that were lost are counted.
     [Theory]
     [InlineData(Engines.Builtin, true)]
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
+    [Extended]
     public async Task A_cluster_outlives_its_output(string engine, bool hangs)
     {
         _hangs = hangs;
@@ -43,7 +43,6 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         await _log.LineWithAsync(hangs ? $"{leader.Name} has stopped" : "log entries were dropped");
     }
 
-    // Goal: calls that find no room are dropped and counted, and the others keep their order.
     [Fact]
     public async Task Calls_beyond_the_limit_are_counted()
     {
@@ -65,7 +64,6 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         Assert.Equal(Enumerable.Range(0, Courier.WaitingMax), made);
     }
 
-    // Goal: a server without a data folder warns and names the setting, unless memory was asked for.
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]

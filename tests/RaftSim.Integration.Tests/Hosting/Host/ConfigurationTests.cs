@@ -41,7 +41,6 @@ public sealed class ConfigurationTests
         AddRaftServer,
     }
 
-    // Goal: every kind of value is read, whichever way a program uses to bind its options.
     [Theory]
     [InlineData(Way.Bind)]
     [InlineData(Way.Get)]
@@ -72,7 +71,7 @@ public sealed class ConfigurationTests
         Assert.True(AutopilotConfig.Default.CleanupDeadServers, "the shared defaults were changed");
     }
 
-    // Goal: no setting has a type that the binding does not know. It reports each of these values, or reads it.
+    // No setting has a type that the binding does not know. It reports each of these values, or reads it.
     [Fact]
     public void Every_setting_has_a_known_type()
     {
@@ -84,7 +83,6 @@ public sealed class ConfigurationTests
         Assert.Contains("Tls:Rpc \"?\": must be true or false", ConfigurationBinding.Bind(all, new RaftServerOptions()));
     }
 
-    // Goal: a value that cannot be bound stops the program with one line that names the key, the value and the rule.
     [Theory]
     [InlineData("""{ "ElectionTimeout": "soon" }""", "Raft:ElectionTimeout \"soon\"" + DurationRule)]
     [InlineData("""{ "ElectionTimeout": 2 }""", "Raft:ElectionTimeout \"2\"" + DurationRule)]
@@ -110,8 +108,6 @@ public sealed class ConfigurationTests
         Assert.Equal([line], wrong.Failures);
     }
 
-    // Goal: a misspelt key is an error. If a program passes a whole configuration by mistake, the error is still short
-    // and contains no values.
     [Fact]
     public void Unknown_keys_are_named_without_their_values()
     {
@@ -128,7 +124,6 @@ public sealed class ConfigurationTests
         Assert.DoesNotContain("secret", wrong.Message, StringComparison.Ordinal);
     }
 
-    // Goal: if .NET's own binder cannot convert a value, it names the key and the value instead of keeping the default.
     [Theory]
     [InlineData(Way.Bind, "ElectionTimeout", "soon")]
     [InlineData(Way.Get, "Bind", "here")]
@@ -141,7 +136,6 @@ public sealed class ConfigurationTests
         Assert.Contains($"'{value}' at 'Raft:{key}'", wrong.Message, StringComparison.Ordinal);
     }
 
-    // Goal: missing values are bound as null, and the validation reports each in one line.
     [Theory]
     [InlineData("{ }", "Name \"\": must be letters, digits, '-', '_' and '.', not empty")]
     [InlineData("""{ "Name": null }""", "Name null: must be letters, digits, '-', '_' and '.', not empty")]
@@ -158,7 +152,7 @@ public sealed class ConfigurationTests
     public void A_missing_setting_is_reported_in_one_line(string json, string line) =>
         Assert.Equal([line], Read(Way.Bind, json).Problems());
 
-    // Goal: all peers can be given in one text, because environment variables and options have no lists.
+    // All peers can be given in one text, because environment variables and options have no lists.
     [Fact]
     public void Peers_may_be_one_string()
     {
@@ -171,7 +165,6 @@ public sealed class ConfigurationTests
             options.Peers);
     }
 
-    // Goal: a list in an environment variable or on the command line replaces that of a file, as other settings do.
     [Fact]
     public void Peers_in_one_string_replace_those_of_a_file()
     {
@@ -184,7 +177,6 @@ public sealed class ConfigurationTests
         Assert.Equal([new("s1", new ServerAddress("10.0.0.3:4647"))], options.Peers);
     }
 
-    // Goal: a value that can be read but breaks a rule is named by its key, too.
     [Fact]
     public void Broken_rule_names_the_key()
     {
@@ -194,7 +186,6 @@ public sealed class ConfigurationTests
         Assert.Equal(["Raft:Region \"a b\": must be letters, digits, '-', '_' and '.', not empty"], wrong.Failures);
     }
 
-    // Goal: settings in code override the configuration.
     [Fact]
     public void Code_can_change_what_was_bound()
     {
@@ -206,7 +197,6 @@ public sealed class ConfigurationTests
         Assert.Equal("heres1", provider.GetRequiredService<IOptions<RaftServerOptions>>().Value.Region);
     }
 
-    // Goal: if a server is created in code without a name, or with null, it reports that in one line.
     [Theory]
     [InlineData("")]
     [InlineData(null)]

@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the order in which a program with a server stops.</summary>
 public sealed class HostStopTests
 {
-    // Goal: watches end and leadership moves before other services stop. It is no failure if those use up all time.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_stopping_host_hands_over_first(string engine)

@@ -3,13 +3,15 @@ using RaftSim.Integration.Tests.Cli;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests how the process of a program with its own server ends.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class HostingProgramTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: if the disk fails, the exit code is not 0, so that a supervisor restarts the program. Windows does not let the
+    // If the disk fails, the exit code is not 0, so that a supervisor restarts the program. Windows does not let the
     // test delete a folder that is in use.
     [FactOn(Systems.Unix)]
     public async Task Disk_failure_ends_the_program_with_exit_code_1()
@@ -21,7 +23,6 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Contains("s1 cannot continue: ", program.Out.Text, StringComparison.Ordinal);
     }
 
-    // Goal: if a server cannot start, the program prints one line and exits with 1, without a stack trace or SIGABRT.
     [Theory]
     [InlineData("s1", "log-0000000000000001.seg, offset 0: this is not the header of a log segment")]
     [InlineData("", "Name \"\": must")]
@@ -38,7 +39,6 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Contains(reason, program.Error.Text, StringComparison.Ordinal);
     }
 
-    // Goal: a stop during the start is no failure.
     [Fact]
     public async Task Stop_during_the_start_ends_the_program_with_exit_code_0()
     {
@@ -47,7 +47,6 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Equal((0, ""), (await program.EndAsync(), program.Error.Text));
     }
 
-    // Goal: a program that declines the handler of AddRaftServer handles an uncaught failure in its own way.
     [Theory]
     [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline)]
     [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline, HostingProgram.Section)]

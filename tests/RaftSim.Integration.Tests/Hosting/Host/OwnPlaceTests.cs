@@ -7,7 +7,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests where a server listens when only the list of peers says so.</summary>
 public sealed class OwnPlaceTests
 {
-    // Goal: the own entry in the list of peers gives what is not set, and never overrides what is.
     [Theory]
     [InlineData("s1=10.0.0.1:4647", "", "", "10.0.0.1:4647", "10.0.0.1:4647")]
     [InlineData("s1=[fd00::1]:4647", "", "", "[fd00::1]:4647", "[fd00::1]:4647")]
@@ -29,7 +28,7 @@ public sealed class OwnPlaceTests
         Assert.Equal((IPEndPoint.Parse(listen), new ServerAddress(reached)), (place.Listen, place.Address));
     }
 
-    // Goal: a host name means all addresses of the machine, because containers and load balancers change them.
+    // A host name means all addresses of the machine, because containers and load balancers change them.
     [Fact]
     public void With_a_host_name_the_server_listens_at_all_addresses()
     {
@@ -39,13 +38,11 @@ public sealed class OwnPlaceTests
         Assert.Equal((4647, new ServerAddress("a.example:4647")), (place.Listen.Port, place.Address));
     }
 
-    // Goal: if the list of peers lacks the server, one line says what to add.
     [Fact]
     public void A_list_without_the_server_is_reported_in_one_line() => Assert.Equal(
         ["Peers \"s2=10.0.0.1:4647\": must include this server, s1=HOST:PORT, unless Bind is set"],
         Options("s2=10.0.0.1:4647", "", "").Problems());
 
-    // Goal: a server that listens everywhere is known to the others by its address in the list.
     [Fact]
     public async Task A_server_is_reached_where_the_list_says()
     {
@@ -59,7 +56,7 @@ public sealed class OwnPlaceTests
 
     private static RaftServerOptions Options(string peer, string bind, string address)
     {
-        RaftServerOptions options = new() { Name = "s1", Address = new(address) };
+        RaftServerOptions options = new() { Name = "s1", Address = new(address), SystemTime = RunningTime.Clock };
         if (peer.Length > 0)
         {
             options.Peers.Add(new(peer.Split('=')[0], new(peer.Split('=')[1])));

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -11,7 +10,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests what load balancers and rolling updates learn about a server.</summary>
 public sealed class RaftHealthCheckTests
 {
-    // Goal: a program's health checks include its server, which is healthy while it serves requests, and not afterwards.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_that_serves_requests_is_healthy(string engine)
@@ -28,7 +26,6 @@ public sealed class RaftHealthCheckTests
         Assert.Equal((HealthStatus.Unhealthy, "the server is shutting down"), (stopped.Status, stopped.Description));
     }
 
-    // Goal: a server without a majority is not ready, and the answer does not take longer than a probe waits.
     [Fact]
     public async Task A_server_without_a_leader_is_unhealthy()
     {
@@ -42,19 +39,21 @@ public sealed class RaftHealthCheckTests
         await host.StopAsync().WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: a server that has not applied what is committed is unhealthy, and healthy as soon as it has.
     [Fact]
     public async Task A_server_that_lags_is_unhealthy_until_it_has_caught_up()
     {
-        using SlowMachine machine = new();
-        await using ServerHost server = Quick.Alone(machine);
+        using Gate apply = new();
+        await using ServerHost server = Quick.Alone(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         Task<ServerReply> command = server.RequestAsync(new ProposeRequest(default));
-        await machine.Started.Task.WaitAsync(Quick.SafetyNet);
+        await apply.WhenReachedAsync();
 
-        HealthCheckResult behind = await CheckAsync(server, TimeSpan.FromMilliseconds(100));
+        // The short limit may also expire before the check has reached the step that cannot finish.
+        HealthCheckResult behind = await Quick.RetryAsync(
+            () => CheckAsync(server, TimeSpan.FromMilliseconds(100)),
+            static result => result.Description is "s1 received no answer from a leader");
         Task<HealthCheckResult> waiting = CheckAsync(server, Quick.SafetyNet);
-        machine.Go.Set();
+        apply.Open();
 
         Assert.Equal(HealthStatus.Degraded, behind.Status);
         Assert.Matches("^s1 has applied the log up to [0-9]+, but [0-9]+ is committed$", behind.Description);
@@ -62,7 +61,6 @@ public sealed class RaftHealthCheckTests
         Assert.IsType<CommandReply>(await command.WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: a server is not ready while autopilot has yet to promote it. A read replica is ready without a vote.
     [Fact]
     public async Task A_server_is_not_ready_without_the_vote_that_it_is_owed()
     {
@@ -109,20 +107,5 @@ public sealed class RaftHealthCheckTests
     {
         RaftHealthCheck check = new(server, timeout);
         return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Degraded, []) });
-    }
-
-    private sealed class SlowMachine : IStateMachine, IDisposable
-    {
-        public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public ManualResetEventSlim Go { get; } = new();
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
-        {
-            Started.TrySetResult();
-            Go.Wait(Quick.SafetyNet);
-        }
-
-        public void Dispose() => Go.Dispose();
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics.Metrics;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
@@ -13,7 +12,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// </summary>
 public sealed class ServerHostTests
 {
-    // Goal: a server that is the only one in its list forms a cluster and answers requests. This is the smallest complete system.
     [Fact]
     public async Task A_server_alone_elects_itself_and_applies_commands_in_order()
     {
@@ -28,7 +26,6 @@ public sealed class ServerHostTests
         Assert.Equal(RaftRole.Leader, server.Status.Role);
     }
 
-    // Goal: without a state machine, commands are committed and get an empty result.
     [Fact]
     public async Task Without_a_state_machine_commands_have_an_empty_result()
     {
@@ -40,7 +37,6 @@ public sealed class ServerHostTests
         Assert.True(Assert.IsType<CommandReply>(reply).Result.IsEmpty);
     }
 
-    // Goal: each of many simultaneous callers gets its own result.
     [Fact]
     public async Task Every_one_of_many_callers_gets_its_own_answer()
     {
@@ -53,7 +49,7 @@ public sealed class ServerHostTests
         Assert.Equal(Enumerable.Range(1, 500).Select(n => (long)n), replies.Select(SumMachine.SumOf).Order());
     }
 
-    // Goal: when a server stops, a read that waits for a leader is reported as refused, because it did nothing. A write
+    // When a server stops, a read that waits for a leader is reported as refused, because it did nothing. A write
     // is reported with an unknown outcome, because it may have been applied.
     [Fact]
     public async Task Stopping_answers_all_waiting_callers_with_the_known_outcome()
@@ -70,7 +66,6 @@ public sealed class ServerHostTests
         await server.Completion.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: every request gets exactly one reply, even before the server starts and after it stops.
     [Fact]
     public async Task Before_the_start_and_after_the_stop_requests_are_refused()
     {
@@ -84,7 +79,6 @@ public sealed class ServerHostTests
         Assert.Equal("the server is shutting down", Assert.IsType<ErrorReply>(after).Text);
     }
 
-    // Goal: cancelling a request ends the wait at once, and the server forgets the request.
     [Fact]
     public async Task A_cancelled_call_leaks_nothing()
     {
@@ -118,7 +112,6 @@ public sealed class ServerHostTests
         }
     }
 
-    // Goal: when answers and a cancellation meet, each call ends once, with its answer or with the caller's token.
     [Fact]
     public async Task A_call_ends_with_its_answer_or_its_cancellation()
     {
@@ -144,7 +137,7 @@ public sealed class ServerHostTests
         Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: a token that lives as long as the program does not keep the requests that were made with it.
+    // A token that lives as long as the program does not keep the requests that were made with it.
     [Fact]
     public async Task A_cancellation_token_does_not_retain_an_answered_request()
     {
@@ -165,7 +158,7 @@ public sealed class ServerHostTests
         Assert.InRange(asked.Count(static request => request.IsAlive), 0, 10);
     }
 
-    // Goal: if a state machine throws an exception, its state is undefined, so the server stops at once and reports the reason.
+    // If a state machine throws an exception, its state is undefined, so the server stops at once and reports the reason.
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
@@ -183,11 +176,11 @@ public sealed class ServerHostTests
             failure.Message);
     }
 
-    // Goal: a state machine that never returns does not keep its server, and with it the process, from ending.
     [Fact]
     public async Task A_state_machine_that_hangs_does_not_hold_up_the_end()
     {
-        using HangingMachine machine = new();
+        using Gate apply = new();
+        StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
         await using ServerHost server = Quick.Alone(machine, options =>
         {
             options.RpcHoldTimeout = Duration.Milliseconds(100);
@@ -198,27 +191,29 @@ public sealed class ServerHostTests
 
         await server.StopAsync().WaitAsync(Quick.SafetyNet);
 
-        Assert.False(machine.MayEnd.IsSet);
-        machine.MayEnd.Set();
+        Assert.Equal(0, apply.Passed);
     }
 
-    // Goal: a state machine that calls its own server gets an error at once, because it would otherwise wait for itself.
+    // A state machine that calls its own server gets an error at once, because it would otherwise wait for itself.
     [Fact]
     public async Task A_state_machine_that_calls_its_own_server_is_rejected()
     {
-        CallingMachine machine = new();
-        await using ServerHost server = Quick.Alone(machine);
-        machine.Server = server;
+        ServerHost? self = null;
+        ServerReply? reply = null;
+        await using ServerHost server = self = Quick.Alone(new StubStateMachine
+        {
+            OnApply = (_, _) => reply = self!.RequestAsync(new ProposeRequest(new byte[] { 2 })).GetAwaiter().GetResult(),
+        });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
 
         await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(Quick.SafetyNet);
 
-        ErrorReply error = Assert.IsType<ErrorReply>(machine.Reply);
+        ErrorReply error = Assert.IsType<ErrorReply>(reply);
         Assert.Equal((ServerErrorKind.Refused, ReasonCode.CalledFromStateMachine), (error.Kind, error.Reason));
         Assert.Equal("the state machine of s1 must not call its own server", error.Text);
     }
 
-    // Goal: settings that are all zero are stored, as in Nomad, but the event contains a warning, because the names
+    // Settings that are all zero are stored, as in Nomad, but the event contains a warning, because the names
     // were probably misspelt.
     [Fact]
     public async Task Settings_that_are_all_zero_raise_a_warning()
@@ -242,7 +237,6 @@ public sealed class ServerHostTests
         Assert.All(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
     }
 
-    // Goal: an operator can use any spelling of an address, while the API prints the listed one.
     [Fact]
     public async Task A_server_is_found_by_every_spelling_of_its_address()
     {
@@ -256,7 +250,6 @@ public sealed class ServerHostTests
         Assert.Equal(transfer.From, transfer.To);
     }
 
-    // Goal: an observer gets the events of the start and the election, and finds a status that is at least as new as the event.
     [Fact]
     public async Task An_observer_sees_a_status_as_new_as_the_event()
     {
@@ -277,7 +270,6 @@ public sealed class ServerHostTests
         Assert.Equal(status.Id, status.Leader);
     }
 
-    // Goal: an exception in an observer does not affect the server.
     [Fact]
     public async Task An_observer_that_throws_does_no_harm()
     {
@@ -288,7 +280,6 @@ public sealed class ServerHostTests
         Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: an invalid setting is reported in one line with the value and the rule, and nothing is opened.
     [Theory]
     [InlineData("no name", "Name \"no name\": must be letters, digits, '-', '_' and '.', not empty")]
     [InlineData("", "Name \"\": must be letters, digits, '-', '_' and '.', not empty")]
@@ -302,7 +293,7 @@ public sealed class ServerHostTests
         await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(Quick.SafetyNet));
     }
 
-    // Goal: a host can only be started once, because it represents a single run of a server.
+    // A host can only be started once, because it represents a single run of a server.
     [Fact]
     public async Task A_host_starts_once()
     {
@@ -311,25 +302,6 @@ public sealed class ServerHostTests
         await server.StopAsync().WaitAsync(Quick.SafetyNet);
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => server.StartAsync());
-    }
-
-    private sealed class HangingMachine : IStateMachine, IDisposable
-    {
-        public ManualResetEventSlim MayEnd { get; } = new();
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => MayEnd.Wait();
-
-        public void Dispose() => MayEnd.Dispose();
-    }
-
-    private sealed class CallingMachine : IStateMachine
-    {
-        public ServerHost? Server { get; set; }
-
-        public ServerReply? Reply { get; private set; }
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            Reply = Server!.RequestAsync(new ProposeRequest(new byte[] { 2 })).GetAwaiter().GetResult();
     }
 
     // Adds an absent peer. Half of the servers are then missing, so there is no leader.

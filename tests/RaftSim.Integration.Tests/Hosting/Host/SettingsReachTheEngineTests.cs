@@ -25,7 +25,6 @@ public sealed class SettingsReachTheEngineTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the running engine gets every setting of its host, each changed from its default.
     [Fact]
     public async Task Every_setting_reaches_the_running_engine()
     {
@@ -57,7 +56,6 @@ public sealed class SettingsReachTheEngineTests : IDisposable
         Assert.All(Settings(typeof(RaftOptions)), name => Assert.Equal(Value(server, name), Value(raft, name)));
     }
 
-    // Goal: the outer option types offer every setting of the engine, including new ones.
     [Theory]
     [InlineData(typeof(RaftOptions), typeof(ServerOptions))]
     [InlineData(typeof(ServerOptions), typeof(RaftServerOptions))]

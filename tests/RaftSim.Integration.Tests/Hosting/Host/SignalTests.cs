@@ -5,7 +5,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests how the threads of a server wake each other, with a futex and without.</summary>
 public sealed class SignalTests
 {
-    // Goal: no wake is lost, whether it comes before the wait or during it. Two threads that take turns would stop otherwise.
+    // No wake is lost, whether it comes before the wait or during it. Two threads that take turns would stop otherwise.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -36,7 +36,7 @@ public sealed class SignalTests
         }
     }
 
-    // Goal: a wait sleeps until its time is over. One that returned at once would turn every idle thread into a busy loop.
+    // A wait sleeps until its time is over. One that returned at once would turn every idle thread into a busy loop.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -12,7 +12,7 @@ public sealed class SlowQueryTests
     private static readonly byte[] _beside = [1];
     private static readonly byte[] _slow = [2];
 
-    // Goal: while many queries hang on every server, commands, other queries and a restore complete. The hanging ones then
+    // While many queries hang on every server, commands, other queries and a restore complete. The hanging ones then
     // answer from the state in which they began.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -53,13 +53,12 @@ public sealed class SlowQueryTests
         }
     }
 
-    // Goal: a query whose caller has gone is not begun, and one that takes too long is not reported as a missing leader.
     [Fact]
     public async Task Queries_that_no_caller_waits_for_are_dropped()
     {
         using Gate gate = new();
         await using ServerHost host =
-            Quick.Alone(new InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
+            Quick.Alone(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
         await host.StartAsync().WaitAsync(Quick.SafetyNet);
         await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).WaitAsync(Quick.SafetyNet);
         Task<ServerReply> first = host.RequestAsync(new QueryRequest(_slow));
@@ -73,7 +72,7 @@ public sealed class SlowQueryTests
         Assert.Equal(2, await AskAsync(host, _inline));
     }
 
-    // Goal: a stop waits for all queries that have begun, including those that have no thread yet. So each can end its
+    // A stop waits for all queries that have begun, including those that have no thread yet. So each can end its
     // transaction, and the state machine can be disposed afterwards.
     [Fact]
     public async Task A_stop_waits_for_queries()
@@ -99,7 +98,6 @@ public sealed class SlowQueryTests
         }
     }
 
-    // Goal: an exception in either part of a query reaches only its caller, and a query cannot call its own server.
     [Fact]
     public async Task A_failing_query_harms_only_its_caller()
     {
@@ -118,18 +116,18 @@ public sealed class SlowQueryTests
     private static async Task<long> AskAsync(IOperator server, byte[] query) =>
         BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(Quick.SafetyNet)).Span);
 
-    // Answers each query with the number of all so far.
-    private sealed class InlineQueries(Action pass) : IStateMachine
+    // Responds to each query with the number of queries so far.
+    private static StubStateMachine InlineQueries(Action pass)
     {
-        private long _count;
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) { }
-
-        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+        long count = 0;
+        return new()
         {
-            pass();
-            result.Write(BitConverter.GetBytes(++_count));
-        }
+            OnQuery = (_, result) =>
+            {
+                pass();
+                result.Write(BitConverter.GetBytes(++count));
+            },
+        };
     }
 
     private sealed class Counter(Action slowWork) : SimpleStateMachine
@@ -157,38 +155,5 @@ public sealed class SlowQueryTests
         protected override void Save(IBufferWriter<byte> state) => state.Write(BitConverter.GetBytes(_count));
 
         protected override void Load(ReadOnlyMemory<byte> state) => _count = BitConverter.ToInt64(state.Span);
-    }
-
-    // Holds threads until it is opened.
-    private sealed class Gate : IDisposable
-    {
-        private readonly SemaphoreSlim _reached = new(0);
-        private readonly ManualResetEventSlim _open = new();
-        private int _passed;
-
-        public int Passed => Volatile.Read(ref _passed);
-
-        public void Pass()
-        {
-            _reached.Release();
-            _open.Wait(Quick.SafetyNet);
-            Interlocked.Increment(ref _passed);
-        }
-
-        public async Task WhenReachedAsync(int threads)
-        {
-            for (int i = 0; i < threads; i++)
-            {
-                Assert.True(await _reached.WaitAsync(Quick.SafetyNet));
-            }
-        }
-
-        public void Open() => _open.Set();
-
-        public void Dispose()
-        {
-            _reached.Dispose();
-            _open.Dispose();
-        }
     }
 }

@@ -5,7 +5,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests how work reaches the thread of the state machine.</summary>
 public sealed class WorkQueueTests
 {
-    // Goal: an item that does not wake the thread is still taken, whether the thread works, looks for items, or sleeps.
+    // An item that does not wake the thread is still taken, whether the thread works, looks for items, or sleeps.
     [Fact]
     public async Task No_item_is_left_waiting()
     {

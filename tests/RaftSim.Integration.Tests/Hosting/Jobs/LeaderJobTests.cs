@@ -13,7 +13,6 @@ public sealed class LeaderJobTests
 {
     private readonly Channel<Run> _runs = Channel.CreateUnbounded<Run>();
 
-    // Goal: however a leader is lost, its job is cancelled, and one starts elsewhere with a higher number and all earlier writes.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_job_follows_the_leadership(string engine)
@@ -50,8 +49,6 @@ public sealed class LeaderJobTests
         LocalServer ServerOf(Run of) => cluster.Servers.Single(server => server.Name == of.Tenure.Server);
     }
 
-    // Goal: a restore into a new cluster ends its job, and the next one sees the restored state and continues above the old
-    // cluster's numbers.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Numbers_continue_after_a_restore_into_a_new_cluster(string engine)
@@ -76,8 +73,6 @@ public sealed class LeaderJobTests
         Assert.InRange(last.Tenure.FencingNumber, empty.Tenure.FencingNumber + 1, restored.Tenure.FencingNumber - 1);
     }
 
-    // Goal: a class gets its services and a scope for each run. After an exception it runs again with a higher number, while
-    // another job goes on. Both have returned before the server stops, although they were added before it.
     [Fact]
     public async Task A_host_runs_classes_and_lambdas()
     {
@@ -94,7 +89,7 @@ public sealed class LeaderJobTests
         });
         builder.Services.AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
         {
-            options.Name = "s1";
+            (options.Name, options.SystemTime) = ("s1", RunningTime.Clock);
             options.ElectionTimeout = Duration.Seconds(60);
         });
         using IHost host = builder.Build();
@@ -111,8 +106,6 @@ public sealed class LeaderJobTests
         Assert.Single(log.Lines, static line => line.StartsWith("Error", StringComparison.Ordinal));
     }
 
-    // Goal: a job that has returned waits for the next tenure, and the next run waits for one that ignores its token, while
-    // other jobs have long started again.
     [Fact]
     public async Task Runs_neither_repeat_nor_overlap()
     {
@@ -142,7 +135,6 @@ public sealed class LeaderJobTests
         await jobs.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: right after a pause, before any timer or the server has run, the tenure knows that it is over, and stays so.
     [Fact]
     public async Task A_pause_is_noticed_without_a_timer()
     {

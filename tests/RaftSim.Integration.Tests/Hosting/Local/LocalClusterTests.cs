@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests whole clusters in one process.</summary>
 public sealed class LocalClusterTests
 {
-    // Goal: any server takes a request, wherever the leader is.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_follower_forwards_to_the_leader_and_brings_back_the_answer(string engine)
@@ -23,7 +22,6 @@ public sealed class LocalClusterTests
         Assert.Equal(5, SumMachine.SumOf(reply));
     }
 
-    // Goal: the leader dies: the others elect another one, in a later term, and go on.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task When_the_leader_is_killed_the_others_elect_a_new_one(string engine)
@@ -42,7 +40,6 @@ public sealed class LocalClusterTests
         Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a query through any server sees every command that was answered before; a stale one asks the server itself.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_query_sees_what_was_answered_before(string engine)
@@ -73,7 +70,6 @@ public sealed class LocalClusterTests
             .RequestAsync(new QueryRequest(question, Stale: true)).WaitAsync(Quick.SafetyNet))));
     }
 
-    // Goal: leadership moves to the named server, asked through any server, and asking again changes nothing.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Leadership_moves_to_the_named_server(string engine)
@@ -99,8 +95,6 @@ public sealed class LocalClusterTests
             await through.RequestAsync(new TransferLeadershipRequest(to.Status.Id.Value, null)) as TransferLeadershipReply;
     }
 
-    // Goal: a server that is down makes the cluster unhealthy and is pruned; started again it comes back as a
-    // non-voter, is promoted, and the leader stays.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_killed_server_is_pruned_and_when_it_returns_it_is_promoted_again(string engine)
@@ -129,7 +123,6 @@ public sealed class LocalClusterTests
         Assert.True(engine is Engines.DotNext || elections.Leaders is [_], "the leader has changed");
     }
 
-    // Goal: everything stops and starts: settings and indexes are as they were, and that is no news.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task After_a_restart_of_all_servers_the_configuration_and_its_indexes_are_as_before(string engine)
@@ -164,7 +157,7 @@ public sealed class LocalClusterTests
         Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, told);
     }
 
-    // Goal: a folder of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
+    // A folder of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
     // it is not admitted. Source: decision 2.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -199,7 +192,6 @@ public sealed class LocalClusterTests
         Assert.DoesNotContain(told, text => text.Contains("added as a non-voter", StringComparison.Ordinal));
     }
 
-    // Goal: a server that runs is not started a second time.
     [Fact]
     public async Task A_running_server_cannot_be_started()
     {
@@ -209,7 +201,6 @@ public sealed class LocalClusterTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.StartAsync());
     }
 
-    // Goal: the number of servers is a rule, and the error names it.
     [Theory]
     [InlineData(0)]
     [InlineData(10)]

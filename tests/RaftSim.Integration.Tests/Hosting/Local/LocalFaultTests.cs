@@ -6,8 +6,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests servers of a local cluster that are paused, isolated or added, over TCP.</summary>
 public sealed class LocalFaultTests
 {
-    // Goal: while a leader cannot be reached, the others elect a new one. When the old leader returns, it follows and
-    // still has all its data.
     [Theory]
     [InlineData(Engines.Builtin, true)]
     [InlineData(Engines.Builtin, false)]
@@ -47,8 +45,6 @@ public sealed class LocalFaultTests
         Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a paused server does nothing. When it continues, it answers the requests that arrived during the pause.
-    // Stopping the server ends the pause.
     [Fact]
     public async Task A_paused_server_answers_when_it_is_resumed()
     {
@@ -67,7 +63,6 @@ public sealed class LocalFaultTests
         Assert.Equal(LocalServerState.Stopped, server.State);
     }
 
-    // Goal: an action that does not fit the state of a server is refused in one line, and changes nothing.
     [Fact]
     public async Task An_action_that_does_not_fit_the_state_of_a_server_is_refused()
     {
@@ -87,8 +82,6 @@ public sealed class LocalFaultTests
         Assert.Equal(LocalServerState.Running, server.State);
     }
 
-    // Goal: a server that is added to a running cluster gets a vote and is equal to the others. It can lead, and an
-    // original server that was removed can return to it.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task An_added_server_gets_a_vote_and_leads(string engine)
@@ -104,7 +97,6 @@ public sealed class LocalFaultTests
         await Quick.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
     }
 
-    // Goal: a cluster with an added server can be opened again from its folder.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_folder_opens_again_with_an_added_server(string engine)
@@ -120,7 +112,6 @@ public sealed class LocalFaultTests
         await Quick.HealthAsync(again, again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
     }
 
-    // Goal: a server that cannot start is not added, and the next attempt uses the same name.
     [Fact]
     public async Task A_server_that_cannot_start_is_not_added()
     {

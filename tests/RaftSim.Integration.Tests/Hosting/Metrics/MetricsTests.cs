@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/HTTP_API.md.</summary>
 public sealed class MetricsTests
 {
-    // Goal: the metrics show the state of each server in a process under its own name.
     [Fact]
     public async Task Every_server_reports_its_status_under_its_own_name()
     {
@@ -38,7 +37,6 @@ public sealed class MetricsTests
             Assert.Single(shown, measured => measured.Name == name && measured.Server == leader.Name).Value;
     }
 
-    // Goal: a command is timed even if the server has not had a round since the listener came.
     [Fact]
     public async Task A_new_listener_gets_the_time_of_the_very_next_commit()
     {
@@ -53,7 +51,7 @@ public sealed class MetricsTests
         }
     }
 
-    // Goal: the meters of two servers differ, because OpenTelemetry ends all instruments of equal meters when one of
+    // The meters of two servers differ, because OpenTelemetry ends all instruments of equal meters when one of
     // them is disposed.
     [Fact]
     public async Task Every_server_has_a_meter_with_its_own_tag()
@@ -73,7 +71,6 @@ public sealed class MetricsTests
         Assert.Equal(["tag-s1", "tag-s2", "tag-s3"], servers);
     }
 
-    // Goal: only the leader reports the progress of each follower, by id and by name.
     [Fact]
     public async Task The_leader_shows_how_far_every_follower_is()
     {
@@ -115,7 +112,7 @@ public sealed class MetricsTests
                 && Is(measured, server) && isWished(measured.Value));
     }
 
-    // Goal: each entry that a leader accepts has one commit latency, which is measured before the caller gets its
+    // Each entry that a leader accepts has one commit latency, which is measured before the caller gets its
     // reply. The first entry of a log is not a proposal, so it has none.
     [Fact]
     public async Task Every_entry_that_the_leader_accepted_has_one_commit_latency()
@@ -138,7 +135,6 @@ public sealed class MetricsTests
             measured => Assert.InRange(measured.Value, 0, Quick.SafetyNet.TotalSeconds));
     }
 
-    // Goal: only the leader measures commit latency. A follower that forwards a reply does not.
     [Fact]
     public async Task A_follower_has_no_commit_latency()
     {
@@ -156,7 +152,6 @@ public sealed class MetricsTests
         Assert.InRange((ulong)taken.Count, reply.Index.Value - 1, leader.Status.Commit.Value - 1);
     }
 
-    // Goal: the effects of real disks and connections are measured: syncs of files and folders, and the queues.
     [Fact]
     public async Task Syncs_and_queues_are_measured_with_files_and_TCP()
     {
@@ -189,7 +184,6 @@ public sealed class MetricsTests
                 && address == server.Address.Value));
     }
 
-    // Goal: a stopped server reports nothing, even if its meter still exists.
     [Fact]
     public async Task A_stopped_server_shows_nothing()
     {
@@ -206,7 +200,6 @@ public sealed class MetricsTests
         Assert.Empty(gauge.Collect());
     }
 
-    // Goal: `raftsim help metrics` lists exactly the existing instruments.
     [Fact]
     public async Task Help_lists_every_instrument_with_its_unit_and_kind()
     {

@@ -38,7 +38,6 @@ public sealed class TraceTests : IDisposable
         _caller.Dispose();
     }
 
-    // Goal: the trace of a command shows the server that was asked, the leader, and the time of its commit.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_forwarded_command_is_one_trace(string engine)
@@ -61,7 +60,6 @@ public sealed class TraceTests : IDisposable
         Assert.InRange(commit.StartTimeUtc, forwarded.StartTimeUtc, forwarded.StartTimeUtc + forwarded.Duration);
     }
 
-    // Goal: a trace continues through a gRPC client, and shows why a request failed.
     [Fact]
     public async Task A_failed_query_over_gRPC_shows_its_reason()
     {
@@ -78,7 +76,7 @@ public sealed class TraceTests : IDisposable
         Assert.Equal("the state machine did not answer: what is the question?", asked.StatusDescription);
     }
 
-    // Goal: the live page, which reads the status all the time, leaves no traces, but a caller's own read does.
+    // The live page, which reads the status all the time, leaves no traces, but a caller's own read does.
     [Fact]
     public async Task Status_is_read_without_a_trace_unless_a_caller_has_one()
     {

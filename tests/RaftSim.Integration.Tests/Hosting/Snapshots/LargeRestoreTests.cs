@@ -8,12 +8,12 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests backups of many parts, and what is checked before a restore begins, with real servers.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class LargeRestoreTests
 {
     private static readonly byte[] _state = [.. BlobMachine.Noise(6_000_000), .. new byte[3_000_000]];
 
-    // Goal: the commands save and restore many parts through a follower and show their progress, and the library reads and
-    // writes the same archives.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_state_of_many_parts_is_saved_and_restored(string engine)
@@ -45,7 +45,6 @@ public sealed class LargeRestoreTests
         Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(Quick.SafetyNet)).ToArray());
     }
 
-    // Goal: the leader refuses a restore for which it has no room, or for which another server has reported too little.
     [Fact]
     public async Task A_restore_is_refused_if_any_server_lacks_the_space()
     {
@@ -65,7 +64,6 @@ public sealed class LargeRestoreTests
         Assert.Matches("^s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB$", refused.Text);
     }
 
-    // Goal: the limit of earlier releases holds while a server runs one, whichever server is asked.
     [Fact]
     public async Task An_older_server_keeps_the_limit_of_its_release()
     {

@@ -8,7 +8,7 @@ public sealed class ReplacedDiskTests
 {
     private const int Commands = 30;
 
-    // Goal: what a leader knows about the log of a former server at the same address does not keep it from taking a snapshot.
+    // What a leader knows about the log of a former server at the same address does not keep it from taking a snapshot.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_follower_with_an_empty_folder_gets_the_state(string engine)

@@ -12,8 +12,6 @@ public sealed class RestoreTests
     private static readonly QueryRequest _question = new(new byte[] { 1 });
     private static readonly QueryRequest _staleQuestion = new(new byte[] { 1 }, Stale: true);
 
-    // Goal: a restore replaces the state on every server, and the restored state survives a restart of all servers. The
-    // members do not change.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_restore_reaches_every_server(string engine)
@@ -47,7 +45,7 @@ public sealed class RestoreTests
         Assert.Equal(2UL, settings.Config.MinQuorum);
     }
 
-    // Goal: a save releases the captured state as soon as it has read it. A store may keep old pages for as long as it is held.
+    // A save releases the captured state as soon as it has read it. A store may keep old pages for as long as it is held.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_finished_save_holds_no_state(string engine)
@@ -63,7 +61,6 @@ public sealed class RestoreTests
         Assert.Equal(saved, await server.RequestAsync(new SaveSnapshotRequest(Stale: false, saved.Save, saved.Part)));
     }
 
-    // Goal: an archive can be restored to a different cluster, even if the two use different engines.
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext)]
     [InlineData(Engines.DotNext, Engines.Builtin)]
@@ -85,8 +82,6 @@ public sealed class RestoreTests
         Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: if the leader crashes before the last step of a restore, every server keeps the old state, and the next
-    // leader refuses that step. A new restore works.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_leader_that_dies_in_the_middle_leaves_the_old_state(string engine)
@@ -115,7 +110,6 @@ public sealed class RestoreTests
         Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: an operator's restore succeeds although leadership moves before any of its steps.
     [Theory]
     [InlineData(Engines.Builtin, nameof(RestoreVerb.Write))]
     [InlineData(Engines.Builtin, nameof(RestoreVerb.Verify))]
@@ -136,7 +130,7 @@ public sealed class RestoreTests
         Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: a restore is refused until all servers are upgraded, because an older server would stop at the new commands
+    // A restore is refused until all servers are upgraded, because an older server would stop at the new commands
     // in the log.
     [Fact]
     public async Task A_restore_is_refused_while_a_server_runs_an_older_version()
@@ -156,7 +150,6 @@ public sealed class RestoreTests
         Assert.Matches("^s[23] runs version .*, which cannot do this: upgrade it first$", refused.Text);
     }
 
-    // Goal: the state of a different program is refused by its name, before the state machine gets any bytes.
     [Fact]
     public async Task A_state_of_another_program_is_refused()
     {
@@ -168,7 +161,6 @@ public sealed class RestoreTests
         Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
     }
 
-    // Goal: an operator can save the state of one server when the others are gone.
     [Fact]
     public async Task A_server_saves_its_own_state_without_a_leader()
     {

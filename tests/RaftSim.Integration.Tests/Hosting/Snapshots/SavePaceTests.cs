@@ -6,7 +6,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests how a save yields to commands.</summary>
 public sealed class SavePaceTests
 {
-    // Goal: a save pauses after a part during which something was committed, for a bounded time, and only then.
     [Theory]
     [InlineData(2, 8)]
     [InlineData(1_000, 30)]

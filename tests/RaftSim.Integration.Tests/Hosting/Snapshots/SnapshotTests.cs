@@ -8,7 +8,7 @@ public sealed class SnapshotTests
 {
     private static readonly QueryRequest _question = new(new byte[] { 1 }, Stale: true);
 
-    // Goal: a server that was down while the log was compacted fetches the snapshot, and then gives the same answers as
+    // A server that was down while the log was compacted fetches the snapshot, and then gives the same answers as
     // the others. The whole cluster can restart from its stored data (dissertation §5.1 to §5.3).
     [Theory]
     [ClassData(typeof(Engines))]
@@ -46,7 +46,6 @@ public sealed class SnapshotTests
         }
     }
 
-    // Goal: a log that does not fit into the memory is read back from the files, for a follower and after a restart.
     [Fact]
     public async Task A_log_larger_than_the_memory_is_sent_and_applied_again()
     {
@@ -71,7 +70,6 @@ public sealed class SnapshotTests
         await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
     }
 
-    // Goal: a state machine without snapshots is reported once, and nothing else changes.
     [Fact]
     public async Task A_state_machine_that_takes_no_snapshots_keeps_its_log()
     {
@@ -92,7 +90,6 @@ public sealed class SnapshotTests
         Assert.Equal(LogIndex.Zero, server.Status.LogStart.Index);
     }
 
-    // Goal: if a state machine cannot restore a snapshot that the other servers have taken, its server stops with the reason.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_state_machine_that_cannot_restore_stops_its_server(string engine)
@@ -117,7 +114,6 @@ public sealed class SnapshotTests
         await stopped.WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: if a state machine fails to release a captured state, its server stops with the reason, but the process continues.
     [Fact]
     public async Task A_state_machine_that_cannot_release_a_snapshot_stops_its_server()
     {

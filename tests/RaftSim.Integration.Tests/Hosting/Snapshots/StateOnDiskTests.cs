@@ -29,8 +29,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the log is dropped without a snapshot of the state. A restart applies only what was not durable, and a session still
-    // knows the answer to a command that is no longer in the log.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_restart_applies_only_what_follows(string engine)
@@ -58,7 +56,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Empty(Machine.Restores);
     }
 
-    // Goal: the log is kept as long as the state machine has not made it durable, and no longer.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_log_is_kept_until_the_state_is_durable(string engine)
@@ -76,8 +73,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
     }
 
-    // Goal: a leader takes one snapshot when a follower needs it, whether that keeps its state on disk or in memory. Afterwards
-    // no server has a state on disk twice.
     [Theory]
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.Builtin, true)]
@@ -105,7 +100,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
     }
 
-    // Goal: a leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
+    // A leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_slow_follower_needs_only_one_snapshot(string engine)
@@ -135,7 +130,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.True(Captures > 1 || _machines[slow.Name].Applied.Count == 100, "the rest has not come from the log");
     }
 
-    // Goal: a data folder with a checkpoint of format 1 and a stub opens with its state and its session.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_stored_folder_opens(string engine)
@@ -149,7 +143,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Empty(Machine.Applied);
     }
 
-    // Goal: an operator's restore is stored together with its checkpoint, so a crash right after it changes nothing. If the
+    // An operator's restore is stored together with its checkpoint, so a crash right after it changes nothing. If the
     // commit fails, the next start repeats it. No backup is made in the middle, because it would store half a restore.
     [Theory]
     [InlineData(Engines.Builtin, false)]
@@ -184,7 +178,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             AskAsync(server, new RestoreSnapshotRequest(step, payload));
     }
 
-    // Goal: a server moves from a state in memory to one on disk by loading its snapshot once. The way back is refused.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_state_moves_from_memory_to_disk(string engine)
@@ -208,7 +201,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await RequireRefusalAsync(server, "is on disk, but this server has no IDiskStateMachine");
     }
 
-    // Goal: a state that is missing, too old, damaged or from another data folder is never used.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_state_that_does_not_fit_the_log_is_refused(string engine)
@@ -241,7 +233,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await RequireRefusalAsync(server, "the state on disk belongs to another data folder");
     }
 
-    // Goal: a state machine is woken after a restart, although no command follows its checkpoint.
+    // A state machine is woken after a restart, although no command follows its checkpoint.
     [Fact]
     public async Task A_state_on_disk_is_woken_after_a_restart()
     {
@@ -256,7 +248,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await Quick.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
     }
 
-    // Goal: a backup waits for a state that takes longer to copy than any other request may take.
     [Fact]
     public async Task A_backup_waits_for_a_slow_copy()
     {
@@ -272,7 +263,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.IsType<SavedPartReply>(await saving);
     }
 
-    // Goal: a save through a follower waits for as long as the leader copies its state.
     [Fact]
     public async Task A_follower_waits_for_a_slow_copy()
     {
@@ -304,7 +294,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.IsType<SavedPartReply>(await saving);
     }
 
-    // Goal: a state machine that cannot persist stops its server, and loses nothing.
     [Fact]
     public async Task A_failure_to_persist_stops_the_server()
     {
@@ -319,7 +308,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(1, await SumAsync(server));
     }
 
-    // Goal: the tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
+    // The tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
     [Fact]
     public async Task The_survivor_of_two_is_recovered()
     {

@@ -2,14 +2,13 @@ using System.Threading.Channels;
 using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
-using Alarm = RaftSim.Conformance.AlarmMachine.Alarm;
+using Alarm = RaftSim.TestUtilities.AlarmMachine.Alarm;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests the time and the indexes that a state machine sees on real servers.</summary>
 public sealed class ClusterTimeTests
 {
-    // Goal: every server is woken at the same index without a caller, and not before the time has passed.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Every_server_is_woken_alike(string engine)
@@ -22,8 +21,6 @@ public sealed class ClusterTimeTests
         Assert.True(ring.Time >= set.Due && ring.Index > set.Index, $"{set}, then {ring}");
     }
 
-    // Goal: after a restore into a new cluster, and after its restart, indexes and time continue above the saved ones. A
-    // caller gets the index that the state machine saw.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Indexes_and_time_continue_in_a_new_cluster(string engine)

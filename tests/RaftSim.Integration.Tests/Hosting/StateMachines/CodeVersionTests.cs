@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests versions of a state machine on real servers.</summary>
 public sealed class CodeVersionTests
 {
-    // Goal: a command is refused with the name of the old server until that is upgraded. Downgraded again, it stops
+    // A command is refused with the name of the old server until that is upgraded. Downgraded again, it stops
     // with one line.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -58,7 +58,6 @@ public sealed class CodeVersionTests
         }
     }
 
-    // Goal: an archive is refused by a cluster that is older than its state, and accepted by one that is not.
     [Fact]
     public async Task An_archive_requires_the_version_that_it_has_used()
     {

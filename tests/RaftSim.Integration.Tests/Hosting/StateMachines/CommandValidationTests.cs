@@ -9,8 +9,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests that real servers keep malformed commands out of the log.</summary>
 public sealed class CommandValidationTests
 {
-    // Goal: on the leader, on followers and over gRPC, with and without a session, the caller gets the reason in a text of
-    // bounded length. The session and all servers go on.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_malformed_command_is_refused_on_every_way(string engine)

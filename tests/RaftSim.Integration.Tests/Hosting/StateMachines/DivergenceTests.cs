@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the comparison of states on real servers.</summary>
 public sealed class DivergenceTests
 {
-    // Goal: a server that differs is named by autopilot and fails its own health check, until an archive is restored.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_that_differs_is_unhealthy_until_a_restore(string engine)

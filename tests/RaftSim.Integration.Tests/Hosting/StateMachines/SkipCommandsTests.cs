@@ -12,7 +12,7 @@ public sealed class SkipCommandsTests
 {
     private static readonly byte[] _fatal = SumMachine.Add(13).Payload.ToArray();
 
-    // Goal: following the errors gets a cluster past a command that a session repeats. The session gets a refusal. The skip then
+    // Following the errors gets a cluster past a command that a session repeats. The session gets a refusal. The skip then
     // holds without the setting, for a build that accepts the command, and on a new server.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -47,7 +47,6 @@ public sealed class SkipCommandsTests
         await RequireSumAsync(cluster, 3);
     }
 
-    // Goal: a call of Wake that throws is skipped, and the state machine is woken again for another time.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_call_of_Wake_can_be_skipped(string engine)
@@ -69,7 +68,6 @@ public sealed class SkipCommandsTests
         }
     }
 
-    // Goal: the value of another entry gets one line, and every command is applied.
     [Fact]
     public async Task A_wrong_value_changes_nothing()
     {
@@ -90,7 +88,6 @@ public sealed class SkipCommandsTests
             await lines.Reader.ReadAllAsync().ToArrayAsync());
     }
 
-    // Goal: the error names the key in the program's own configuration section.
     [Fact]
     public async Task The_error_names_the_key_of_the_configuration()
     {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -10,12 +9,15 @@ public sealed class WallClockTests
     private static readonly DateTimeOffset _wrong = new(1970, 1, 2, 0, 0, 0, TimeSpan.Zero);
     private static readonly DateTimeOffset _right = new(2026, 1, 2, 0, 0, 0, TimeSpan.Zero);
 
-    // Goal: commands and health get timestamps from the corrected clock without a restart, and no duration changes.
     [Fact]
     public async Task A_corrected_clock_is_followed()
     {
         Clock clock = new() { Start = _wrong };
-        StampMachine machine = new();
+        DateTimeOffset last = default;
+        StubStateMachine machine = new()
+        {
+            OnApply = (entry, _) => last = DateTimeOffset.UnixEpoch.AddTicks(entry.Time.UnixNanos / 100),
+        };
         RaftServerOptions options = new() { Name = "s1", Address = new ServerAddress("s1:1") };
         Quick.Configure(options);
         LoopbackHub hub = new();
@@ -31,12 +33,12 @@ public sealed class WallClockTests
         });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         await ProposeAsync(server);
-        Assert.Equal(1970, machine.Last.Year);
+        Assert.Equal(1970, last.Year);
         await judged.Task.WaitAsync(Quick.SafetyNet);
 
         clock.Start = _right;
         await ProposeAsync(server);
-        Assert.Equal(2026, machine.Last.Year);
+        Assert.Equal(2026, last.Year);
         AutopilotHealthReply health = Assert.IsType<AutopilotHealthReply>(
             await server.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(Quick.SafetyNet));
         WallTime since = health.State!.Servers[0].Health.StableSince;
@@ -55,13 +57,5 @@ public sealed class WallClockTests
         public DateTimeOffset Start { get; set; }
 
         public override DateTimeOffset GetUtcNow() => Start + GetElapsedTime(_origin);
-    }
-
-    private sealed class StampMachine : IStateMachine
-    {
-        public DateTimeOffset Last { get; private set; }
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            Last = DateTimeOffset.UnixEpoch.AddTicks(entry.Time.UnixNanos / 100);
     }
 }

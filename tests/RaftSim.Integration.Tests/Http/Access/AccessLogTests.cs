@@ -12,7 +12,6 @@ public sealed class AccessLogTests : ILoggerProvider
 {
     private readonly ListeningLogger _logger = new();
 
-    // Goal: the log names the route and the cause, but no secret, and a token's name cannot start a line or steer a terminal.
     [Fact]
     public async Task A_denied_request_is_logged_without_secrets()
     {
@@ -35,7 +34,6 @@ public sealed class AccessLogTests : ILoggerProvider
             _logger.Lines);
     }
 
-    // Goal: a flood of denied requests takes six lines a minute, and the log later says how many it left out.
     [Fact]
     public void A_flood_is_counted()
     {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -9,9 +8,10 @@ namespace RaftSim.Integration.Tests.Http.Access;
 /// <summary>Tests that access control is right on servers that do not lead.</summary>
 public sealed class FollowerAccessTests
 {
-    // Goal: a policy of 960 KB is stored, a larger one is refused in one line, and the servers go on, whichever is asked.
+    // A policy of 960 KB is stored, a larger one is refused in one line, and the servers go on, whichever is asked.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Extended]
     public async Task A_large_policy_is_stored_or_refused(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
@@ -29,7 +29,6 @@ public sealed class FollowerAccessTests
         }
     }
 
-    // Goal: a server that is cut off shows its page to a valid token, even if it has never seen that token, and to no other.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_that_is_cut_off_knows_its_tokens(string engine)
@@ -53,7 +52,6 @@ public sealed class FollowerAccessTests
         }));
     }
 
-    // Goal: a follower that has not applied the latest entries accepts a new token, and lets a deleted one change nothing.
     [Fact]
     public async Task A_follower_that_lags_asks_its_leader()
     {
@@ -73,13 +71,13 @@ public sealed class FollowerAccessTests
         Assert.Equal(403, (await lagging.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
     }
 
-    // Goal: a deleted token reads nothing from a follower whose state machine holds up the log.
+    // A deleted token reads nothing from a follower whose state machine holds up the log.
     [Fact]
     public async Task A_slow_state_machine_keeps_no_token_valid()
     {
-        using ManualResetEventSlim goesOn = new();
+        using Gate apply = new();
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: name => new Slow(name is "s3" ? goesOn : null),
+            stateMachine: name => new StubStateMachine { OnApply = name is "s3" ? (_, _) => apply.Pass() : null },
             configure: static options => options.LogMemoryBytes = 1 << 20);
         (LocalServer leader, LocalServer slow) = (cluster.Servers[0], cluster.Servers[2]);
         await Quick.LeadAsync(cluster, leader);
@@ -94,11 +92,11 @@ public sealed class FollowerAccessTests
         await Quick.UntilAsync(cluster, () => slow.Status.Commit >= leader.Status.Commit);
 
         Reply reply = await behind.GetAsync("/v1/operator/autopilot/configuration", secret);
-        goesOn.Set();
+        apply.Open();
         Assert.Equal(403, reply.Status);
     }
 
-    // Goal: a server that has lost its leader before it has applied its own log accepts no token of its snapshot.
+    // A server that has lost its leader before it has applied its own log accepts no token of its snapshot.
     [Fact]
     public async Task A_server_that_has_not_applied_its_log_knows_no_token()
     {
@@ -121,10 +119,5 @@ public sealed class FollowerAccessTests
         await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
         await Quick.UntilAsync(cluster, async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
         return cluster;
-    }
-
-    private sealed class Slow(ManualResetEventSlim? goesOn) : IStateMachine
-    {
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => goesOn?.Wait(Quick.SafetyNet);
     }
 }

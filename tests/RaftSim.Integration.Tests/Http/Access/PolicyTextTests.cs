@@ -8,6 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http.Access;
 
 /// <summary>Tests how policies and the bodies of requests for tokens and policies are read.</summary>
+[Collection(Exclusive.Name)]
 public sealed class PolicyTextTests
 {
     // What Nomad 1.11.3 answered to each policy, in which ¶ is a line break: 400, or the rights of a token that has it.
@@ -117,7 +118,6 @@ public sealed class PolicyTextTests
 
     private static string[] Valid => [.. Cases.Where(static one => one.Verdict is not "400").Select(static one => one.Text)];
 
-    // Goal: a policy is accepted or refused as by Nomad, and gives the same rights, whatever its line breaks are.
     [Theory]
     [InlineData("\n")]
     [InlineData("\r\n")]
@@ -127,7 +127,7 @@ public sealed class PolicyTextTests
         Assert.Equal(one.Verdict, Refusal(() => PolicyText.Read(text)) is null ? LettersOf(PolicyText.Read(text)) : "400");
     });
 
-    // Goal: servers of version 0.1 in the same cluster can read each policy that is stored, and grant the same rights.
+    // Servers of version 0.1 in the same cluster can read each policy that is stored, and grant the same rights.
     [Fact]
     public void Older_servers_enforce_new_policies() => Assert.All(Valid, text =>
     {
@@ -137,7 +137,7 @@ public sealed class PolicyTextTests
         Assert.Equal(PolicyText.Read(text).Rights, OldPolicyText.Read(policy.Rules)?.Rights);
     });
 
-    // Goal: records keep their meaning, including those of version 0.1 that would be refused today.
+    // Records keep their meaning, including those of version 0.1 that would be refused today.
     [Theory]
     [InlineData("""{"Description":"","Rules":"operator \u0022x\u0022 { policy = \u0022write\u0022 }"}""", "rws")]
     [InlineData("""{"Description":"","Rules":"node { policy = \"read\" }; node { policy = \"deny\" }"}""", "-")]
@@ -146,7 +146,6 @@ public sealed class PolicyTextTests
     public void Stored_policies_keep_their_meaning(string record, string rights) =>
         Assert.Equal(rights, LettersOf(Stored(Encoding.UTF8.GetBytes(record)).ReadRules()));
 
-    // Goal: a file that version 0.1 accepted still starts a server, with one warning for what Nomad would refuse.
     [Fact]
     public void An_old_policy_of_the_settings_gets_a_warning()
     {
@@ -159,7 +158,7 @@ public sealed class PolicyTextTests
         Assert.Empty(settings.TakeWarnings());
     }
 
-    // Goal: an attribute that version 0.1 skipped grants nothing after the upgrade, and the log says so.
+    // An attribute that version 0.1 skipped grants nothing after the upgrade, and the log says so.
     [Fact]
     public void An_old_policy_in_the_settings_gains_no_permission()
     {
@@ -170,7 +169,6 @@ public sealed class PolicyTextTests
         Assert.Contains("would grant more", Assert.Single(settings.TakeWarnings()), StringComparison.Ordinal);
     }
 
-    // Goal: a refusal names its cause.
     [Theory]
     [InlineData("\uFEFFoperator {}", "byte order mark")]
     [InlineData("o\0p\0", "save it as UTF-8")]
@@ -181,12 +179,12 @@ public sealed class PolicyTextTests
     public void A_refusal_names_its_cause(string text, string cause) =>
         Assert.Contains(cause, Refusal(() => PolicyText.Read(text)), StringComparison.Ordinal);
 
-    // Goal: whatever a policy is, it is stored or refused in one line, within a bound of memory.
+    // Whatever a policy is, it is stored or refused in one line, within a bound of memory.
     [Fact]
     public void No_policy_breaks_the_parser() => new Fuzz(BytesPerByte, FixedBytes: 32 << 10) { Count = 10_000 }.Texts(
         Valid, text => Refusal(() => Assert.NotNull(OldPolicyText.Read(StoredPolicy.Of("", text, null).Rules))));
 
-    // Goal: the same holds for the densest and the deepest texts, which mutations rarely reach.
+    // The same holds for the densest and the deepest texts, which mutations rarely reach.
     [Theory]
     [InlineData("operator{", "a{}", "}")]
     [InlineData("operator{a=[", "1,", "]}")]
@@ -206,7 +204,7 @@ public sealed class PolicyTextTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, (long)BytesPerByte * text.Length);
     }
 
-    // Goal: the same holds for the bodies of requests.
+    // The same holds for the bodies of requests.
     [Fact]
     public void No_body_breaks_its_reader()
     {

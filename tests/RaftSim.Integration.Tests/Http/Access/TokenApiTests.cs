@@ -8,7 +8,6 @@ public sealed class TokenApiTests
 {
     private const string Configuration = "/v1/operator/autopilot/configuration";
 
-    // Goal: a body with an accessor changes that token, on either path, and its secret has the new rights.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -30,7 +29,7 @@ public sealed class TokenApiTests
         Assert.Equal("management client", AllOf(await api.GetAsync("tokens"), "Type"));
     }
 
-    // Goal: a change cannot extend a token's life or widen its reach, and nothing in a body is dropped silently.
+    // A change cannot extend a token's life or widen its reach, and nothing in a body is dropped silently.
     [Theory]
     [InlineData("\"ExpirationTTL\":\"9h\"", "token 0 invalid: cannot update expiration TTL")]
     [InlineData("\"ExpirationTTL\":null", "token 0 invalid: cannot update expiration TTL")]
@@ -50,7 +49,6 @@ public sealed class TokenApiTests
         Assert.Equal(before, (await api.GetAsync("tokens")).Text);
     }
 
-    // Goal: a client token reads itself and its policies, and nothing else. An expired or unknown token reads nothing.
     [Fact]
     public async Task Each_caller_can_read_its_own_token_and_policies()
     {
@@ -80,7 +78,6 @@ public sealed class TokenApiTests
             string.Join(' ', (await Task.WhenAll(paths.Select(path => api.GetAsync(path, token)))).Select(reply => reply.Status));
     }
 
-    // Goal: lists are selected by prefix, and the tokens come in pages, in the order of their creation or against it.
     [Fact]
     public async Task Lists_are_selected_and_paged()
     {
@@ -105,7 +102,7 @@ public sealed class TokenApiTests
         }
     }
 
-    // Goal: a list with an index is answered at its next change, be it a deletion, and not at a change of the other list. This
+    // A list with an index is answered at its next change, be it a deletion, and not at a change of the other list. This
     // holds for a server that reports its changes, and for one that must be asked.
     [Theory]
     [InlineData(false)]
@@ -125,7 +122,6 @@ public sealed class TokenApiTests
         Assert.Equal(("[]", deleted.Header("X-Nomad-Index")), ((await policies).Text, (await policies).Header("X-Nomad-Index")));
     }
 
-    // Goal: a request that waits learns nothing after its token was deleted, and does not hold up the web server's stop.
     [Fact]
     public async Task Waiting_ends_with_the_token_or_the_server()
     {
@@ -140,7 +136,6 @@ public sealed class TokenApiTests
         Assert.Equal(200, (await stopped).Status);
     }
 
-    // Goal: creating and using a token reads the same few records, however many tokens exist.
     [Fact]
     public async Task The_cost_of_a_token_lookup_does_not_grow()
     {
@@ -160,7 +155,6 @@ public sealed class TokenApiTests
         }
     }
 
-    // Goal: when tokens and policies fill their space, the reply says so, and deleting makes room.
     [Fact]
     public async Task A_full_store_refuses_in_one_line()
     {

@@ -5,7 +5,6 @@ namespace RaftSim.Integration.Tests.Http.Ui;
 /// <summary>The files of the page.</summary>
 public sealed partial class PageFileTests
 {
-    // Goal: everything that the page is made of comes from this server, as a browser wants it.
     [Fact]
     public async Task Every_file_that_the_page_names_is_served()
     {
@@ -39,7 +38,7 @@ public sealed partial class PageFileTests
         Assert.True(seen.Count > 10, string.Join(' ', seen));
     }
 
-    // Goal: no text of a server can become markup, and no other host is asked for anything.
+    // No text of a server can become markup, and no other host is asked for anything.
     [Fact]
     public async Task The_scripts_never_interpret_text_as_markup()
     {
@@ -55,7 +54,6 @@ public sealed partial class PageFileTests
         }
     }
 
-    // Goal: a typed address without the slash at its end finds the page, also below a prefix.
     [Fact]
     public async Task The_address_without_a_slash_leads_to_the_page()
     {
@@ -65,7 +63,6 @@ public sealed partial class PageFileTests
         Assert.Equal(404, (await api.SendAsync("GET", "/ui/nothing.js")).Status);
     }
 
-    // Goal: every visitor of the page can load its files, and no page of another origin can.
     [Fact]
     public async Task Files_are_guarded_like_the_API()
     {

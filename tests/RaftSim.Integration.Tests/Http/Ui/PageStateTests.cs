@@ -11,7 +11,6 @@ public sealed class PageStateTests
 {
     private const string Secret = "a-secret-of-more-than-16-characters";
 
-    // Goal: the page gets the leader, the voters, the health of each server, and the settings as the API has them.
     [Fact]
     public async Task The_page_receives_the_current_state()
     {
@@ -23,7 +22,6 @@ public sealed class PageStateTests
         Assert.Null(now["NoLeaderSince"]);
     }
 
-    // Goal: without a leader the page learns since when, and how old the rest is. Both stay while time passes.
     [Fact]
     public async Task A_lost_leader_is_reported_with_its_time()
     {
@@ -44,7 +42,6 @@ public sealed class PageStateTests
         Assert.Equal(known + 20_000, (long)second["Time"]!);
     }
 
-    // Goal: a page that is opened later shows what happened before it was.
     [Fact]
     public async Task The_history_is_available_when_the_page_is_opened()
     {
@@ -66,7 +63,6 @@ public sealed class PageStateTests
         Assert.Contains("s3 is no longer in the cluster", events);
     }
 
-    // Goal: an open page is sent what is new each second, and a closed one costs next to nothing.
     [Fact]
     public async Task An_open_page_is_updated_every_second()
     {
@@ -83,7 +79,6 @@ public sealed class PageStateTests
         await clock.SlowDownAsync(1, 5);
     }
 
-    // Goal: only a token with the right reads the state, and the page learns what it allows.
     [Fact]
     public async Task The_page_receives_the_permissions_of_its_token()
     {
@@ -102,7 +97,6 @@ public sealed class PageStateTests
             (bool)access["NeedsToken"]!, (bool)access["MayConfigure"]!, (bool)access["MayManage"]!));
     }
 
-    // Goal: a page that is open ends with its token.
     [Fact]
     public async Task A_deleted_token_closes_its_page()
     {
@@ -126,7 +120,6 @@ public sealed class PageStateTests
         }
     }
 
-    // Goal: with each engine a live cluster shows its leader through every server, and goes on when it is killed.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_other_servers_report_a_killed_leader(string engine)
@@ -149,7 +142,6 @@ public sealed class PageStateTests
         Assert.NotEqual("", (string?)(await ReadAsync(atLeader))["Now"]!["Silence"]);
     }
 
-    // Goal: on both engines, the page of a follower shows the leader's commits as the leader's own page does.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Every_page_shows_the_commits_of_the_leader(string engine)
@@ -178,7 +170,6 @@ public sealed class PageStateTests
         }
     }
 
-    // Goal: figures of commits are not kept when there is no leader, or one that does not measure them.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

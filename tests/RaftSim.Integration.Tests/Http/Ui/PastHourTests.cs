@@ -8,7 +8,7 @@ public sealed class PastHourTests
 {
     private const long Hour = PastHour.SpanMax;
 
-    // Goal: only changes are noted, so that a calm day takes no memory.
+    // Only changes are noted, so that a calm day takes no memory.
     [Fact]
     public void An_unchanged_state_is_recorded_once()
     {
@@ -19,7 +19,6 @@ public sealed class PastHourTests
         Assert.Equal([1, 3], past.States.Select(state => state.Since));
     }
 
-    // Goal: the state in which the hour began is kept, whatever its age; everything else that is older is forgotten.
     [Fact]
     public void History_older_than_an_hour_is_dropped()
     {
@@ -34,7 +33,7 @@ public sealed class PastHourTests
         Assert.Equal(["new"], past.Events.Select(happened => happened.Text));
     }
 
-    // Goal: a cluster that is never at rest cannot fill the memory.
+    // A cluster that is never at rest cannot fill the memory.
     [Fact]
     public void The_history_of_a_busy_hour_is_bounded()
     {
@@ -51,7 +50,7 @@ public sealed class PastHourTests
         Assert.Equal("4999", past.Events[^1].Text);
     }
 
-    // Goal: a new leader does not know the events of the former one. The page keeps them, each once.
+    // A new leader does not know the events of the former one. The page keeps them, each once.
     [Fact]
     public void Events_of_a_former_leader_are_kept()
     {

@@ -13,7 +13,7 @@ public sealed class AddressScriptTests : FormedClusterTests
 
     private int Other => 3 - Follower;
 
-    // Goal: the new addresses enter the configuration together.
+    // The new addresses enter the configuration together.
     [Theory]
     [Seeds]
     public void All_members_move_twice_and_an_old_copy_of_one_appears(ulong seed)
@@ -40,7 +40,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         ForbidMove(Leader, Spare, Cluster.Interval * 2, "an old copy");
     }
 
-    // Goal: a third listed address may be that of a copy, as long as the server is heard at the second.
+    // A third listed address may be that of a copy, as long as the server is heard at the second.
     [Theory]
     [Seeds]
     public void A_member_moves_again_before_the_configuration_has_its_address(ulong seed)
@@ -63,7 +63,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         AwaitLeader([Leader, Spare]);
     }
 
-    // Goal: the cluster recovers. Only the leader has the entry with the second addresses, so it must count the others by their
+    // The cluster recovers. Only the leader has the entry with the second addresses, so it must count the others by their
     // first entries. They count it only if it has left its second address, too.
     [Theory]
     [Seeds]
@@ -92,7 +92,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         Assert.True(AwaitLeader([leader, follower]) == leader, "a server with a shorter log leads");
     }
 
-    // Goal: the configuration changes only when it must.
+    // The configuration changes only when it must.
     [Theory]
     [Seeds]
     public void Two_members_swap_their_addresses_and_swap_back(ulong seed)
@@ -116,7 +116,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         Assert.True(World.Status(leader).ConfigurationIndex == configured, "the configuration changes without a cause");
     }
 
-    // Goal: the leader follows the right list. A list may be older than the request. It counts if it is long enough for all, or
+    // The leader follows the right list. A list may be older than the request. It counts if it is long enough for all, or
     // has the name at the new address only.
     [Theory]
     [Seeds]
@@ -148,7 +148,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         }
     }
 
-    // Goal: another spelling is the same address.
+    // Another spelling is the same address.
     [Theory]
     [Seeds]
     public void A_member_spells_its_address_differently(ulong seed)

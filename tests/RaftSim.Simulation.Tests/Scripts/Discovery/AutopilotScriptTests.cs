@@ -17,7 +17,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
 
     private string Name => $"s{Follower}.global";
 
-    // Goal: each limit applies exactly, and is named.
+    // Each limit applies exactly, and is named.
     [Theory]
     [Seeds]
     public void A_member_reports_stats_at_the_limits_of_health(ulong seed)
@@ -55,7 +55,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         }
     }
 
-    // Goal: their number and length are limited. The name has letters of two code units, and is too long for some texts or for
+    // Their number and length are limited. The name has letters of two code units, and is too long for some texts or for
     // all.
     [Theory]
     [Seeds]
@@ -85,7 +85,6 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         }
     }
 
-    // Goal: the explanation says what will happen, and what it waits for.
     [Theory]
     [Seeds]
     public void Autopilot_explains_a_promotion_and_a_removal(ulong seed)
@@ -123,7 +122,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
             $"removed failed server {Name}", _look * 2);
     }
 
-    // Goal: the demotion is dropped, and the dead server is removed.
+    // The demotion is dropped, and the dead server is removed.
     [Theory]
     [Seeds]
     public void A_demotion_would_cost_the_majority_and_a_member_without_a_zone_fails(ulong seed)
@@ -151,7 +150,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
             () => !Cluster.IsConfigured(other, Leader), Cluster.FailureTimeout + (_round * 2), "a dead server is spared");
     }
 
-    // Goal: it does nothing, and says why. The first state waits for the stats of a silent member.
+    // It does nothing, and says why. The first state waits for the stats of a silent member.
     [Theory]
     [Seeds]
     public void Autopilot_has_a_round_of_actions_before_its_first_state(ulong seed)
@@ -168,7 +167,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         Assert.True(Cluster.Explain(Leader) is { Problem: "", Servers.Count: 3 }, "autopilot has no state");
     }
 
-    // Goal: versions have their standard order. Source: semver.org, 2.0.0, points 10 and 11. The versions of a row are equal,
+    // Versions have their standard order. Source: semver.org, 2.0.0, points 10 and 11. The versions of a row are equal,
     // and newer than those of the rows before.
     [Theory]
     [Seeds]

@@ -11,7 +11,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
     private const int Crowd = 140;
     private const int RememberedMax = 2 * Limits.ConfigurationServersMax;
 
-    // Goal: a follower does not take them.
+    // A follower does not take them.
     [Theory]
     [Seeds]
     public void Entries_come_from_another_cluster_or_another_sender(ulong seed)
@@ -40,7 +40,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
             "belongs to another cluster", default);
     }
 
-    // Goal: a large roster arrives. The follower learns of them from the roster, a part in each round.
+    // A large roster arrives. The follower learns of them from the roster, a part in each round.
     [Theory]
     [Seeds]
     public void A_crowd_of_servers_announces_itself_to_the_leader(ulong seed)
@@ -59,7 +59,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
         RequireListed(Enumerable.Range(0, Crowd), NodeStatus.Left);
     }
 
-    // Goal: the follower forgets those that have been silent for longest. The other follower is one of them.
+    // The follower forgets those that have been silent for longest. The other follower is one of them.
     [Theory]
     [Seeds]
     public void More_servers_announce_themselves_than_a_follower_remembers(ulong seed)

@@ -14,7 +14,7 @@ public sealed class JoinScriptTests : FormedClusterTests
 
     private Duration Hold => World.At(Leader).Options.RpcHoldTimeout;
 
-    // Goal: the reply has a cause for each address. The server goes on asking after the reply.
+    // The reply has a cause for each address. The server goes on asking after the reply.
     [Theory]
     [Seeds]
     public void A_server_asks_at_several_addresses_but_cannot_reach_the_leader(ulong seed)
@@ -35,7 +35,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         Assert.True(Cluster.IsEmpty(Stranger), "a server that was only asked has joined");
     }
 
-    // Goal: the server tries them all. The name leads to the server itself, to one without a cluster, to one of another region,
+    // The server tries them all. The name leads to the server itself, to one without a cluster, to one of another region,
     // and at last to a member.
     [Theory]
     [Seeds]
@@ -67,7 +67,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         RequireReply(request, 1);
     }
 
-    // Goal: it learns the cause, and is admitted after an election.
+    // It learns the cause, and is admitted after an election.
     [Theory]
     [Seeds]
     public void A_server_asks_a_cluster_without_a_leader(ulong seed)
@@ -85,7 +85,6 @@ public sealed class JoinScriptTests : FormedClusterTests
             "the server is not admitted");
     }
 
-    // Goal: it is refused with the cause.
     [Theory]
     [Seeds]
     public void A_server_of_another_protocol_or_with_a_bad_name_asks_to_join(ulong seed)
@@ -111,7 +110,6 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, default);
     }
 
-    // Goal: it is refused, and the member is named.
     [Theory]
     [Seeds]
     public void A_server_asks_to_join_while_a_member_runs_an_older_release(ulong seed)
@@ -132,7 +130,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, Cluster.Interval * 2);
     }
 
-    // Goal: a member that has failed keeps no server out. Commands that it may not know wait for it in any case.
+    // A member that has failed keeps no server out. Commands that it may not know wait for it in any case.
     [Theory]
     [Seeds]
     public void A_server_asks_a_leader_that_does_not_know_the_release_of_a_member(ulong seed)

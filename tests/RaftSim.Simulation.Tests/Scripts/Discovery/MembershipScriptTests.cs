@@ -20,7 +20,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
 
     private Duration Hold => World.At(Leader).Options.RpcHoldTimeout;
 
-    // Goal: a transfer is tried three times. The second request waits for the first, and succeeds in its last attempt.
+    // A transfer is tried three times. The second request waits for the first, and succeeds in its last attempt.
     [Theory]
     [Seeds]
     public void Transfers_of_leadership_time_out(ulong seed)
@@ -44,7 +44,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
             $"the answer is {second.Reply}");
     }
 
-    // Goal: a removal must leave a live majority, and is answered after its commit.
+    // A removal must leave a live majority, and is answered after its commit.
     [Theory]
     [Seeds]
     public void An_operator_removes_servers(ulong seed)
@@ -78,7 +78,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         DiscoveryCluster.RequireError(Ask(Removal(Leader)), "need at least one voter");
     }
 
-    // Goal: it no longer counts as absent, and can return.
+    // It no longer counts as absent, and can return.
     [Theory]
     [Seeds]
     public void An_operator_forgets_a_failed_server(ulong seed)
@@ -107,7 +107,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         IReadOnlyList<AbsentServer> Absent() => World.Status(Leader).Configuration.Absent;
     }
 
-    // Goal: it lists what it knows. The server knows the others only from its configuration and its list, which lacks one of
+    // It lists what it knows. The server knows the others only from its configuration and its list, which lacks one of
     // them.
     [Theory]
     [Seeds]
@@ -131,7 +131,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         }
     }
 
-    // Goal: it prevents a restore. What a failed server has reported does not count.
+    // It prevents a restore. What a failed server has reported does not count.
     [Theory]
     [Seeds]
     public void A_member_lacks_disk_space(ulong seed)

@@ -17,7 +17,6 @@ public sealed class ServiceScriptTests : FormedClusterTests
 
     private int Member => Cluster.AnyOf(Members);
 
-    // Goal: entries, events and settings do not wait for a heartbeat.
     [Theory]
     [Seeds]
     public void Changes_reach_the_followers_at_once(ulong seed)
@@ -50,7 +49,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         Assert.True(Cluster.CountEvents(Follower, ServerEventKind.AutopilotConfigChanged) == 0, "old settings are reported");
     }
 
-    // Goal: a follower repeats what is safe to repeat, after a second and at its next check.
+    // A follower repeats what is safe to repeat, after a second and at its next check.
     [Theory]
     [Seeds]
     public void Requests_or_their_replies_are_lost(ulong seed)
@@ -72,7 +71,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(1);
     }
 
-    // Goal: a refusal is one short line. The reason quotes the command, which may have several lines, be long, and have letters
+    // A refusal is one short line. The reason quotes the command, which may have several lines, be long, and have letters
     // of two code units anywhere.
     [Theory]
     [Seeds]
@@ -97,7 +96,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(0);
     }
 
-    // Goal: a session remembers 1 MiB of answers, and forgets the oldest first. No number is applied twice, whatever the order.
+    // A session remembers 1 MiB of answers, and forgets the oldest first. No number is applied twice, whatever the order.
     [Theory]
     [Seeds]
     public void A_session_gets_long_answers(ulong seed)
@@ -136,7 +135,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(applied.Count);
     }
 
-    // Goal: it is used only when every member has it. Source: docs/SERVICES.md, "A program that gains a state machine".
+    // It is used only when every member has it. Source: docs/SERVICES.md, "A program that gains a state machine".
     [Theory]
     [Seeds]
     public void The_program_gains_its_state_machine(ulong seed)
@@ -192,7 +191,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
             $"a command beside an old member gets {refusal}");
     }
 
-    // Goal: one server cannot skip a command. The world restarts the server with the setting that its error names. It must not
+    // One server cannot skip a command. The world restarts the server with the setting that its error names. It must not
     // skip what the others have applied.
     [Theory]
     [Seeds]
@@ -209,7 +208,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(1);
     }
 
-    // Goal: every server gets the saved state. The saved state may be from before the first command. One that the state machine
+    // Every server gets the saved state. The saved state may be from before the first command. One that the state machine
     // cannot load changes nothing.
     [Theory]
     [Seeds]

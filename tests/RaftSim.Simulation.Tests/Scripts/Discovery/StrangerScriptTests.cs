@@ -13,12 +13,11 @@ public sealed class StrangerScriptTests : FormedClusterTests
     private const int Visitor = 3;
     private const int Nobody = 4;
 
-    // Goal: they do so as soon as all run and agree, in any order, and not before.
     [Theory]
     [Seeds(40, 400)]
     public void Servers_form_a_cluster(ulong seed) => new Founders(new(seed), Members).Form();
 
-    // Goal: the fault of the same subject notices when a server gets in.
+    // The fault of the same subject notices when a server gets in.
     [Fact]
     public void An_admitted_stranger_fails_the_world()
     {
@@ -27,7 +26,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Assert.Equal("strangers", world.Result.Violation!.Checker);
     }
 
-    // Goal: it is admitted without a retry.
     [Theory]
     [Seeds]
     public void A_server_joins(ulong seed)
@@ -46,7 +44,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Naming.Require(Cluster, Leader);
     }
 
-    // Goal: both sides report the refusal.
     [Theory]
     [Seeds]
     public void A_server_of_another_region_asks_to_join(ulong seed)
@@ -61,7 +58,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         RequireShutOut(request, Soon);
     }
 
-    // Goal: it is refused, and the member stays.
     [Theory]
     [Seeds]
     public void A_server_with_the_name_of_a_member_asks_to_join(ulong seed)
@@ -77,7 +73,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Naming.Require(Cluster, Leader);
     }
 
-    // Goal: it is admitted only after its upgrade. The command that first uses the state machine may not be committed yet.
+    // It is admitted only after its upgrade. The command that first uses the state machine may not be committed yet.
     [Theory]
     [Seeds]
     public void A_server_without_the_state_machine_asks_to_join(ulong seed)
@@ -102,7 +98,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Join();
     }
 
-    // Goal: the leader must not add and remove it again and again. It asks whether the server answers, and admits it then.
+    // The leader must not add and remove it again and again. It asks whether the server answers, and admits it then.
     [Theory]
     [Seeds]
     public void A_server_that_hears_nothing_asks_to_join(ulong seed)
@@ -120,7 +116,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         bool IsAdded() => Cluster.IsConfigured(Visitor, Leader);
     }
 
-    // Goal: it forms no cluster. The address is that of the server itself, of no server, or of one that waits for a cluster.
+    // It forms no cluster. The address is that of the server itself, of no server, or of one that waits for a cluster.
     [Theory]
     [Seeds]
     public void A_server_asks_where_no_cluster_is(ulong seed)
@@ -143,7 +139,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Assert.True(Cluster.IsEmpty(Visitor), "a server that is meant to join forms a cluster");
     }
 
-    // Goal: both refuse.
     [Theory]
     [Seeds]
     public void Two_clusters_are_asked_to_join(ulong seed)
@@ -158,7 +153,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         RequireShutOut(request, Soon);
     }
 
-    // Goal: the second cluster gives out no first token until the first one has been silent for the failure timeout.
+    // The second cluster gives out no first token until the first one has been silent for the failure timeout.
     [Theory]
     [Seeds]
     public void A_second_cluster_runs_at_the_address_of_a_member(ulong seed)
@@ -183,7 +178,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
             World.Request(Visitor, new WriteRecordsRequest([new RecordWrite("token", new byte[1])])), Cluster.Interval);
     }
 
-    // Goal: it asks its former cluster before it forms one. Only the messages to its former self show the server that it had a
+    // It asks its former cluster before it forms one. Only the messages to its former self show the server that it had a
     // cluster. That may end before it is admitted.
     [Theory]
     [Seeds]
@@ -210,7 +205,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Cluster.Await(() => Cluster.IsMember(Follower, Follower), Cluster.Interval * 3, "it forms no cluster of its own");
     }
 
-    // Goal: the leader tries another record. A name has several records, and the one in use is that of another server.
+    // The leader tries another record. A name has several records, and the one in use is that of another server.
     [Theory]
     [Seeds]
     public void The_address_of_a_member_leads_to_another_server(ulong seed)
@@ -225,7 +220,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Assert.True(Cluster.IsEmpty(Visitor), "the other server takes entries");
     }
 
-    // Goal: the server tries another record. An announcement names no receiver, so only its address shows that it is meant for
+    // The server tries another record. An announcement names no receiver, so only its address shows that it is meant for
     // another server.
     [Theory]
     [Seeds]
@@ -238,7 +233,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Cluster.Await(() => Cluster.Rerouted.Contains((Visitor, address)), Soon, "the server tries no other record");
     }
 
-    // Goal: the new addresses cannot enter the configuration before the silent member is out of it.
+    // The new addresses cannot enter the configuration before the silent member is out of it.
     [Theory]
     [Seeds]
     public void A_member_takes_the_address_of_one_that_stays_away(ulong seed)
@@ -259,7 +254,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         bool Leads(int server) => Cluster.IsMember(server, server);
     }
 
-    // Goal: its failure and its return are reported on time.
     [Theory]
     [Seeds]
     public void A_member_is_silent_for_a_while(ulong seed)
@@ -277,7 +271,6 @@ public sealed class StrangerScriptTests : FormedClusterTests
         bool IsReported() => Cluster.HasReported(Leader, EventAction.Contact, EventPhase.Failed, ReasonCode.Silent);
     }
 
-    // Goal: both keep their places.
     [Theory]
     [Seeds]
     public void A_member_restarts_with_the_name_of_another(ulong seed)

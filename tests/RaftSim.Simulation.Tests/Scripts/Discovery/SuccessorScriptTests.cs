@@ -14,7 +14,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
 
     private string Name => $"s{Follower}";
 
-    // Goal: a server with the id, address or name of a member takes its place, but only when that one has been silent.
+    // A server with the id, address or name of a member takes its place, but only when that one has been silent.
     [Theory]
     [InlineData(ReasonCode.NewAddress)]
     [InlineData(ReasonCode.SameIdNewFolder)]
@@ -68,7 +68,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
         }
     }
 
-    // Goal: the copy is reported, and stays out. By its list the copy has moved. It learns otherwise from the original, and then
+    // The copy is reported, and stays out. By its list the copy has moved. It learns otherwise from the original, and then
     // only from the leader.
     [Theory]
     [Seeds]

@@ -6,7 +6,6 @@ public sealed class TemplateScriptTests
     private static readonly int[] _founders = [0, 1, 2];
     private static readonly ServerAddress _service = new("service:4647");
 
-    // Goal: they form a cluster, whether that address leads nowhere or to any of them.
     [Theory]
     [Seeds]
     public void Founders_form_a_cluster_if_no_member_answers(ulong seed)
@@ -19,7 +18,7 @@ public sealed class TemplateScriptTests
         cluster.Await(() => _founders.All(server => cluster.IsMember(server, 0)), cluster.Interval * 6, "no cluster forms");
     }
 
-    // Goal: they form no second cluster beside one that has forgotten all of them.
+    // They form no second cluster beside one that has forgotten all of them.
     [Theory]
     [Seeds]
     public void Founders_join_a_cluster_that_answers(ulong seed)

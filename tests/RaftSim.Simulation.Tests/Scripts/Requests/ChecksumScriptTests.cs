@@ -15,7 +15,7 @@ public sealed class ChecksumScriptTests
     private static readonly Duration _interval = Duration.Milliseconds(100);
     private static readonly Duration _verdict = _interval * 14;
 
-    // Goal: samples are about 10 s apart. Commands wait for each sample. A follower that catches up must not take one for each
+    // Samples are about 10 s apart. Commands wait for each sample. A follower that catches up must not take one for each
     // period that it has missed.
     [Theory]
     [Seeds]
@@ -49,7 +49,7 @@ public sealed class ChecksumScriptTests
         int[] Sampled(int server) => [.. cluster.MachineOf(server).Samples.Where(static count => count > 1)];
     }
 
-    // Goal: each change is reported once, and a known state has its known checksum.
+    // Each change is reported once, and a known state has its known checksum.
     [Theory]
     [Seeds]
     public void One_state_after_the_other_differs(ulong seed)
@@ -84,7 +84,6 @@ public sealed class ChecksumScriptTests
             (kind == 0 ? flaw : default, kind == 1 ? flaw : default, kind == 2 ? flaw : default);
     }
 
-    // Goal: a tie is reported as one.
     [Theory]
     [Seeds]
     public void Half_of_the_states_differ(ulong seed)
@@ -95,7 +94,7 @@ public sealed class ChecksumScriptTests
         RequireReports(cluster, static _ => "D");
     }
 
-    // Goal: differences are still found. One checksum throws, and another one is of a later version. The answers are compared
+    // Differences are still found. One checksum throws, and another one is of a later version. The answers are compared
     // instead.
     [Theory]
     [Seeds]

@@ -12,7 +12,6 @@ public sealed class CrowdScriptTests
 {
     private const int Limit = 65_536;
 
-    // Goal: waits have a limit of their own, beyond which they are refused as busy.
     [Theory]
     [Seeds(1, 10)]
     public void Too_many_callers_wait_for_an_index(ulong seed)
@@ -24,7 +23,7 @@ public sealed class CrowdScriptTests
         cluster.RequireNotes(1);
     }
 
-    // Goal: one caller beyond the limit is refused as busy. The state machine still owes its answers when the callers' time is
+    // One caller beyond the limit is refused as busy. The state machine still owes its answers when the callers' time is
     // up.
     [Theory]
     [Seeds(1, 10)]

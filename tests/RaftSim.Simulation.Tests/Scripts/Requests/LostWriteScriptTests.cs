@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class LostWriteScriptTests
 {
-    // Goal: each write is applied once, or is reported as unknown. The next leader may be the same server. No log shows whether
+    // Each write is applied once, or is reported as unknown. The next leader may be the same server. No log shows whether
     // a transfer has happened.
     [Theory]
     [Seeds]
@@ -37,7 +37,7 @@ public sealed class LostWriteScriptTests
         cluster.RequireNotes(2);
     }
 
-    // Goal: each write is applied once, or is reported as unknown. The old leader may follow the next one without getting its
+    // Each write is applied once, or is reported as unknown. The old leader may follow the next one without getting its
     // entries. Only a numbered command can be repeated then.
     [Theory]
     [Seeds]
@@ -71,7 +71,7 @@ public sealed class LostWriteScriptTests
         cluster.RequireNotes(getsEntries ? 4 : 1);
     }
 
-    // Goal: a former leader refuses a write once. The follower knows then that nothing was done, and does not ask it again.
+    // A former leader refuses a write once. The follower knows then that nothing was done, and does not ask it again.
     [Theory]
     [Seeds]
     public void A_former_leader_is_sent_writes(ulong seed)
@@ -94,7 +94,7 @@ public sealed class LostWriteScriptTests
         cluster.RequireNotes(1);
     }
 
-    // Goal: the leader recognizes copies among the last 65,536 numbers of a follower, and takes no command that is older.
+    // The leader recognizes copies among the last 65,536 numbers of a follower, and takes no command that is older.
     [Theory]
     [Seeds]
     public void A_follower_has_numbered_very_many_requests(ulong seed)

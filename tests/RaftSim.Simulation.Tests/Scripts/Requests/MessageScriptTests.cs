@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Tests mistakes in messages that only cost time. A heartbeat makes up for them, so no checker notices.</summary>
 public sealed class MessageScriptTests
 {
-    // Goal: each kind has its lane, so that no heartbeat waits for entries. Source: docs/TRANSPORT.md, "Lanes".
+    // Each kind has its lane, so that no heartbeat waits for entries. Source: docs/TRANSPORT.md, "Lanes".
     [Fact]
     public void Each_message_travels_in_its_lane()
     {
@@ -36,7 +36,6 @@ public sealed class MessageScriptTests
         string KindsIn(Lane lane) => string.Join(' ', seen.Where(one => one.Lane == lane).Select(one => one.Kind));
     }
 
-    // Goal: no command or query waits for a heartbeat, on any server. A leader with a lease asks no other server.
     [Theory]
     [InlineData(1, false)]
     [InlineData(3, false)]

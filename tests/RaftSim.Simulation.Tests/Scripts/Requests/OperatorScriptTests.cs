@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Checks what an operator learns about wrong settings, and about the commits of a leader.</summary>
 public sealed class OperatorScriptTests
 {
-    // Goal: the server does not start, and names the setting.
     [Theory]
     [Seeds]
     public void A_server_has_a_wrong_setting(ulong seed)
@@ -67,7 +66,7 @@ public sealed class OperatorScriptTests
         (nameof(right.Join), right with { Join = [right.Address] }),
     ];
 
-    // Goal: a leader shows what was measured. The script measures commits, as the shell of a real server does. The figures cover
+    // A leader shows what was measured. The script measures commits, as the shell of a real server does. The figures cover
     // the last ten seconds or a little less.
     [Theory]
     [Seeds]

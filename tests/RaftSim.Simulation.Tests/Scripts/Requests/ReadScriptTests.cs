@@ -9,7 +9,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class ReadScriptTests
 {
-    // Goal: callers that read at the same time share a request.
     [Theory]
     [Seeds]
     public void Queries_gather_at_a_follower(ulong seed)
@@ -54,7 +53,7 @@ public sealed class ReadScriptTests
         Assert.True(sent == requests, $"a follower sends {sent} requests for {queries} queries, not {requests}");
     }
 
-    // Goal: a query waits for exactly the entries that it needs. Each query has another read index, and the follower gets one
+    // A query waits for exactly the entries that it needs. Each query has another read index, and the follower gets one
     // entry after the other.
     [Theory]
     [Seeds]
@@ -82,7 +81,7 @@ public sealed class ReadScriptTests
             error.Text.Contains("has not caught up", StringComparison.Ordinal), $"a follower that is behind gives {error}");
     }
 
-    // Goal: a query sees all committed commands. Committed entries are handed out only as fast as they are applied. The
+    // A query sees all committed commands. Committed entries are handed out only as fast as they are applied. The
     // configuration and a read index need none.
     [Theory]
     [Seeds]
@@ -106,7 +105,7 @@ public sealed class ReadScriptTests
         Assert.True(seen == Notes, $"a query sees {seen} of {Notes} committed commands");
     }
 
-    // Goal: the job's confirmations must not end the lease. Without them, its tenure ends exactly at the time that it was given.
+    // The job's confirmations must not end the lease. Without them, its tenure ends exactly at the time that it was given.
     [Theory]
     [Seeds]
     public void A_leader_with_a_lease_runs_a_job(ulong seed)
@@ -127,7 +126,6 @@ public sealed class ReadScriptTests
         Assert.True(now == job.Until, $"a tenure until {job.Until} ends at {now}");
     }
 
-    // Goal: a failure affects only its caller.
     [Theory]
     [Seeds]
     public void Queries_fail(ulong seed)

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Checks how much a reader of records gets, and what a check of a token waits for. Source: docs/SECURITY.md.</summary>
 public sealed class RecordScriptTests
 {
-    // Goal: a reader gets the changes that it lacks, while they are remembered. The server has room for the names of about ten
+    // A reader gets the changes that it lacks, while they are remembered. The server has room for the names of about ten
     // changes.
     [Theory]
     [Seeds]
@@ -29,7 +29,7 @@ public sealed class RecordScriptTests
             cluster.Ask<RecordsReply>(Leader, new GetRecordsRequest("") { Known = known, OnlyChanges = true });
     }
 
-    // Goal: a server that has applied the log that it started with, or what a leader has left of it, does not wait for an
+    // A server that has applied the log that it started with, or what a leader has left of it, does not wait for an
     // election.
     [Theory]
     [Seeds]

@@ -14,7 +14,7 @@ public sealed class SessionScriptTests
     internal static ProposeRequest Numbered(LogIndex session, ulong number, ulong oldest, string note = "note") =>
         Note(note) with { Session = new SessionNumber(session, number, oldest) };
 
-    // Goal: a session remembers 1 MiB of the answers that are still open, and always the newest one.
+    // A session remembers 1 MiB of the answers that are still open, and always the newest one.
     [Theory]
     [Seeds]
     public void A_session_gets_long_answers(ulong seed)
@@ -44,7 +44,7 @@ public sealed class SessionScriptTests
         Assert.True(bytes < 1_000, $"all answers of a session are given up, but a saved state has {bytes} bytes");
     }
 
-    // Goal: a snapshot replaces all sessions. One session is closed, and one outlives the end that the follower knew.
+    // A snapshot replaces all sessions. One session is closed, and one outlives the end that the follower knew.
     [Theory]
     [Seeds]
     public void Sessions_change_while_a_follower_is_away(ulong seed)

@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class SkipScriptTests
 {
-    // Goal: nothing is skipped before all agree. Commands may fill the log meanwhile, so that the skip lies beyond the entries
+    // Nothing is skipped before all agree. Commands may fill the log meanwhile, so that the skip lies beyond the entries
     // that wait for the state machine.
     [Theory]
     [Seeds]
@@ -76,7 +76,7 @@ public sealed class SkipScriptTests
         return setting;
     }
 
-    // Goal: a server obeys a skip that it has only heard of. The other follower has the skip from its log or its snapshot, and
+    // A server obeys a skip that it has only heard of. The other follower has the skip from its log or its snapshot, and
     // no setting. Only it is heard.
     [Theory]
     [Seeds]
@@ -103,7 +103,7 @@ public sealed class SkipScriptTests
             "a mistyped setting causes no warning");
     }
 
-    // Goal: such a server does not serve another state. It must stop at the skip's entry. The setting mends it, unless a
+    // Such a server does not serve another state. It must stop at the skip's entry. The setting mends it, unless a
     // snapshot has kept the command.
     [Theory]
     [Seeds]
@@ -134,7 +134,7 @@ public sealed class SkipScriptTests
         }
     }
 
-    // Goal: a wake is skipped like a command. The wake comes with an entry of its own, or before a command, which may be fatal,
+    // A wake is skipped like a command. The wake comes with an entry of its own, or before a command, which may be fatal,
     // too.
     [Theory]
     [Seeds]

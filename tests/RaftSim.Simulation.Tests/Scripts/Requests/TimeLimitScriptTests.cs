@@ -10,7 +10,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class TimeLimitScriptTests
 {
-    // Goal: requests wait for a leader, exactly until their limit.
     [Theory]
     [Seeds]
     public void No_server_leads_for_a_while(ulong seed)
@@ -35,7 +34,7 @@ public sealed class TimeLimitScriptTests
         cluster.RequireNotes(4);
     }
 
-    // Goal: what is safe to repeat is sent every second. A question may take long, so its hold time begins again each time.
+    // What is safe to repeat is sent every second. A question may take long, so its hold time begins again each time.
     [Theory]
     [Seeds]
     public void Forwarded_requests_are_lost(ulong seed)
@@ -61,7 +60,7 @@ public sealed class TimeLimitScriptTests
         }
     }
 
-    // Goal: the requests succeed. Nothing was sent, so even a write can be tried again at the next check.
+    // The requests succeed. Nothing was sent, so even a write can be tried again at the next check.
     [Theory]
     [Seeds]
     public void A_transport_refuses_requests_for_a_moment(ulong seed)
@@ -77,7 +76,7 @@ public sealed class TimeLimitScriptTests
         Assert.True(cluster.ReplyTo<ServerReply>(asked, check + AtOnce) is not ErrorReply, "the request fails");
     }
 
-    // Goal: each request ends at its limit. Only a state on disk may take any time until its first part is read.
+    // Each request ends at its limit. Only a state on disk may take any time until its first part is read.
     [Theory]
     [Seeds]
     public void All_state_machines_are_stuck(ulong seed)
@@ -106,7 +105,7 @@ public sealed class TimeLimitScriptTests
         }
     }
 
-    // Goal: the step waits until it has a result, or its leader is lost.
+    // The step waits until it has a result, or its leader is lost.
     [Theory]
     [Seeds]
     public void The_check_of_a_restore_takes_long(ulong seed)
@@ -127,7 +126,7 @@ public sealed class TimeLimitScriptTests
         }
     }
 
-    // Goal: a write gets an unknown outcome, and a query does not.
+    // A write gets an unknown outcome, and a query does not.
     [Theory]
     [Seeds]
     public void A_server_fails_while_callers_wait(ulong seed)

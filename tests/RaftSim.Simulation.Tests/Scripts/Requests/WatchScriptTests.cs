@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Checks that each waiting caller is answered in the moment of its news. Source: docs/SERVICES.md, Watches.</summary>
 public sealed class WatchScriptTests
 {
-    // Goal: each is answered as soon as there is a change, or at its time limit.
     [Theory]
     [Seeds]
     public void Callers_wait_for_events_and_indexes(ulong seed)

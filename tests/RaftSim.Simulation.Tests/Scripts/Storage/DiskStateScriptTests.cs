@@ -19,7 +19,7 @@ public sealed class DiskStateScriptTests
         Assert.True(HasStub(cluster, server), $"server {server} does not replace a whole snapshot within {within}");
     }
 
-    // Goal: checkpoints come on time. A second after a new entry, earlier after SnapshotEntries or SnapshotBytes, and at a
+    // Checkpoints come on time. A second after a new entry, earlier after SnapshotEntries or SnapshotBytes, and at a
     // graceful stop.
     [Theory]
     [Seeds]
@@ -57,7 +57,6 @@ public sealed class DiskStateScriptTests
         bool IsDropped() => cluster.Status(0).LogStart.Index == cluster.Status(0).LastIndex;
     }
 
-    // Goal: the server asks every second whether the state has become durable.
     [Theory]
     [Seeds]
     public void A_state_on_disk_syncs_in_the_background(ulong seed)
@@ -70,7 +69,7 @@ public sealed class DiskStateScriptTests
         Assert.True(cluster[0].Count(MachineCall.Persist) == 1, "an unchanged state is persisted again");
     }
 
-    // Goal: the leader drops what the follower has, step by step, and everything at four times SnapshotEntries or SnapshotBytes.
+    // The leader drops what the follower has, step by step, and everything at four times SnapshotEntries or SnapshotBytes.
     [Theory]
     [Seeds]
     public void A_leader_with_a_state_on_disk_keeps_its_log_for_a_follower(ulong seed)
@@ -98,7 +97,7 @@ public sealed class DiskStateScriptTests
         LogIndex Start(int server) => cluster.Status(server).LogStart.Index;
     }
 
-    // Goal: the leader takes one snapshot, unless it would fill the disk, and keeps it while the follower needs it.
+    // The leader takes one snapshot, unless it would fill the disk, and keeps it while the follower needs it.
     [Theory]
     [Seeds]
     public void A_follower_needs_the_whole_state_on_disk(ulong seed)
@@ -136,7 +135,6 @@ public sealed class DiskStateScriptTests
             "the follower keeps the whole snapshot, or gets a second one");
     }
 
-    // Goal: it loads its last snapshot once, and continues on disk.
     [Theory]
     [Seeds]
     public void A_server_moves_its_state_to_the_disk(ulong seed)

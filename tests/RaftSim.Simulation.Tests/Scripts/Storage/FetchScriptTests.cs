@@ -28,7 +28,7 @@ public sealed class FetchScriptTests
             Enumerable.Range(0, (int)cluster.Stored(0)!.Chunks).Select(static chunk => (ulong)chunk).Concat(again).Order()),
         $"the follower asks for the chunks {string.Join(' ', cluster.Asked)}");
 
-    // Goal: each chunk is asked for once. The first chunk comes alone, and then a window at a time.
+    // Each chunk is asked for once. The first chunk comes alone, and then a window at a time.
     [Theory]
     [Seeds]
     public void A_snapshot_is_fetched_over_a_long_distance(ulong seed)
@@ -59,7 +59,7 @@ public sealed class FetchScriptTests
             $"the state machine does not learn of one restore for the reason {reason}");
     }
 
-    // Goal: only that chunk is asked for again, after an election timeout. Offers and copies of other chunks change nothing.
+    // Only that chunk is asked for again, after an election timeout. Offers and copies of other chunks change nothing.
     [Theory]
     [Seeds]
     public void A_chunk_is_lost_or_damaged(ulong seed)
@@ -93,7 +93,7 @@ public sealed class FetchScriptTests
         RequireAsked(cluster, lost);
     }
 
-    // Goal: after ten election timeouts without a new chunk, the follower deletes its file and starts again.
+    // After ten election timeouts without a new chunk, the follower deletes its file and starts again.
     [Theory]
     [Seeds]
     public void The_rest_of_a_snapshot_does_not_arrive(ulong seed)
@@ -111,7 +111,7 @@ public sealed class FetchScriptTests
         cluster.RequireCaughtUp(Second + Soon);
     }
 
-    // Goal: a fetch continues where it can. Server 3 has fetched the same snapshot, so the fetch continues. Server 1 has taken
+    // A fetch continues where it can. Server 3 has fetched the same snapshot, so the fetch continues. Server 1 has taken
     // its own, so it starts again.
     [Theory]
     [Seeds]
@@ -137,7 +137,6 @@ public sealed class FetchScriptTests
             "a fetch starts again although the new leader has the same snapshot");
     }
 
-    // Goal: the fetch is reported once, leaves no file, and is repeated after a pause.
     [Theory]
     [Seeds]
     public void A_disk_is_too_full_for_a_fetch(ulong seed)
@@ -160,7 +159,7 @@ public sealed class FetchScriptTests
         int Failures() => cluster.Events(Follower, EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull).Length;
     }
 
-    // Goal: a snapshot that is no longer needed is not restored. Server 1 keeps its log, so the follower gets entries from it
+    // A snapshot that is no longer needed is not restored. Server 1 keeps its log, so the follower gets entries from it
     // while it still fetches or loads the snapshot.
     [Theory]
     [Seeds]
@@ -186,7 +185,6 @@ public sealed class FetchScriptTests
         cluster.WriteUntil(() => cluster.Taken(Follower) > taken, 2 * Every, "the follower takes no further snapshot");
     }
 
-    // Goal: the leader reports the damage, and replaces the snapshot after the next entry.
     [Theory]
     [Seeds]
     public void The_leaders_snapshot_is_damaged(ulong seed)
@@ -206,7 +204,7 @@ public sealed class FetchScriptTests
             cluster.Taken(0) == taken && taken == 2, $"the leader takes {cluster.Taken(0) - 1} snapshots for a damaged one");
     }
 
-    // Goal: the snapshot hides which entries were committed, so their callers need not wait any longer.
+    // The snapshot hides which entries were committed, so their callers need not wait any longer.
     [Theory]
     [Seeds]
     public void A_snapshot_covers_the_commands_of_a_former_leader(ulong seed)
@@ -226,7 +224,7 @@ public sealed class FetchScriptTests
             "a caller still waits for an index that a fetched snapshot covers");
     }
 
-    // Goal: it waits until the follower has the log after the snapshot, is silent for ten election timeouts, or costs too much
+    // It waits until the follower has the log after the snapshot, is silent for ten election timeouts, or costs too much
     // log.
     [Theory]
     [Seeds]

@@ -8,7 +8,6 @@ public sealed class OwnSnapshotScriptTests
 {
     private static readonly Duration _retry = Duration.Seconds(10);
 
-    // Goal: the attempt is reported and leaves nothing. The next one comes after a pause, without another command.
     [Theory]
     [Seeds]
     public void A_snapshot_fails(ulong seed)
@@ -36,7 +35,6 @@ public sealed class OwnSnapshotScriptTests
         int Failures() => cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Failed, reason).Length;
     }
 
-    // Goal: the lack of snapshots is reported once.
     [Theory]
     [Seeds]
     public void A_state_machine_has_no_snapshots(ulong seed)
@@ -64,7 +62,7 @@ public sealed class OwnSnapshotScriptTests
         cluster.RequireCaughtUp(Soon);
     }
 
-    // Goal: a snapshot comes on time. SnapshotBytes that are set count, however large the last snapshot is. The bytes of a
+    // A snapshot comes on time. SnapshotBytes that are set count, however large the last snapshot is. The bytes of a
     // failed attempt count for the next.
     [Theory]
     [Seeds]
@@ -86,7 +84,7 @@ public sealed class OwnSnapshotScriptTests
         cluster.AwaitAfter(_retry, () => cluster.Taken(0) > 2, "a failed snapshot is repeated");
     }
 
-    // Goal: the restore is refused. Each server needs twice the state, and as much again up to 256 MiB.
+    // The restore is refused. Each server needs twice the state, and as much again up to 256 MiB.
     [Theory]
     [Seeds]
     public void A_restore_needs_more_space_than_a_disk_has(ulong seed)
@@ -109,7 +107,6 @@ public sealed class OwnSnapshotScriptTests
         }
     }
 
-    // Goal: each time that the disk is full is reported once, and so is its end. A server that fails answers its callers first.
     [Theory]
     [Seeds]
     public void The_log_finds_the_disk_full_or_broken(ulong seed)

@@ -6,48 +6,46 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Runs the scripts for logs, snapshot files and data folders, and tests their judges.</summary>
 public sealed class StorageScriptTests
 {
-    // Goal: a server and the tool refuse each broken rule by its file and offset, and accept each valid folder.
+    // A server and the tool refuse each broken rule by its file and offset, and accept each valid folder.
     [Theory]
     [Seeds]
     public void Folders_are_forged(ulong seed) => Forgeries.Run(new(seed));
 
-    // Goal: no batch is lost, or waits although it fits.
+    // No batch is lost, or waits although it fits.
     [Theory]
     [Seeds]
     public void A_log_is_written_to_a_disk_that_is_often_full(ulong seed) =>
         new RandomLogUse(new(seed), copiesOnWrite: false).Run();
 
-    // Goal: the same holds where every write needs space.
+    // The same holds where every write needs space.
     [Theory]
     [Seeds]
     public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogUse(new(seed), copiesOnWrite: true).Run();
 
-    // Goal: zeros are written in advance, and the log does not keep in memory what it has written or read.
+    // Zeros are written in advance, and the log does not keep in memory what it has written or read.
     [Theory]
     [Seeds]
     public void A_log_has_large_segments(ulong seed) => new LargeLogUse(new(seed)).Run();
 
-    // Goal: the last finished snapshot stays, and no other file does.
     [Theory]
     [Seeds]
     public void Snapshots_are_interrupted_at_each_step(ulong seed) => InterruptedSnapshots.Run(new(seed));
 
-    // Goal: the copy is the same, a cut-off one is refused, and each source and sink is disposed once.
+    // The copy is the same, a cut-off one is refused, and each source and sink is disposed once.
     [Theory]
     [Seeds]
     public void A_state_is_copied_outside_of_a_server(ulong seed) => new StateStreams(new(seed)).Run();
 
-    // Goal: the server stops with the cause, and starts when that is gone.
+    // The server stops with the cause, and starts when that is gone.
     [Theory]
     [Seeds]
     public void A_snapshot_does_not_fit(ulong seed) => new UnfitStart(new(seed), null).SpoilSnapshot();
 
-    // Goal: the same holds for a state on disk.
+    // The same holds for a state on disk.
     [Theory]
     [Seeds]
     public void A_state_on_disk_does_not_fit(ulong seed) => new UnfitStart(new(seed), Duration.Zero).SpoilState();
 
-    // Goal: a refusal must name the exact place and the rule, and a damaged folder does not pass as a valid one.
     [Fact]
     public void A_wrong_verdict_on_a_folder_is_detected()
     {
@@ -60,7 +58,6 @@ public sealed class StorageScriptTests
         Assert.Throws<TrueException>(verdicts.RequireAcceptance);
     }
 
-    // Goal: a disk that is used in a busy loop is detected.
     [Fact]
     public void A_busy_loop_is_detected()
     {
@@ -70,7 +67,6 @@ public sealed class StorageScriptTests
         Assert.Throws<TrueException>(disk.Settle);
     }
 
-    // Goal: an array counts once and with its whole length, even if only slices of it are held.
     [Fact]
     public void A_footprint_counts_each_array_once()
     {

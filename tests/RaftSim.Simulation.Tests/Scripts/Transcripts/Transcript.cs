@@ -73,7 +73,8 @@ internal sealed class Transcript : ScriptedCluster
         _sent.Clear();
     }
 
-    public void Check(string name) => Golden.Check($"tests/RaftSim.Simulation.Tests/Scripts/Transcripts/{name}.txt", _text.ToString(1, _text.Length - 1));
+    public void Check(string name) =>
+        Golden.Check($"tests/RaftSim.Simulation.Tests/Scripts/Transcripts/{name}.txt", _text.ToString(1, _text.Length - 1));
 
     private static string List<T>(IEnumerable<T> items) => $"[{string.Join(", ", items)}]";
 

@@ -6,7 +6,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Tests all that operators are shown in the usual courses of events, and how often servers talk.</summary>
 public sealed class TranscriptTests
 {
-    // Goal: each change has one event, all servers list the same members, and announcements and rosters go only where they must.
     [Fact]
     public void Servers_report_each_change_once()
     {
@@ -30,7 +29,6 @@ public sealed class TranscriptTests
         Assert.Equal([1, 3], Enumerable.Range(0, 4).Where(server => why.Contains($"({cluster.World.AddressOf(server)})")));
     }
 
-    // Goal: autopilot reports and foresees each change of health, each action and each refusal.
     [Fact]
     public void Autopilot_explains_removals_and_promotions()
     {
@@ -42,7 +40,7 @@ public sealed class TranscriptTests
         cluster.Check("removals");
     }
 
-    // Goal: the same holds for zones, standbys, substitutes and read replicas.
+    // The same holds for zones, standbys, substitutes and read replicas.
     [Fact]
     public void Autopilot_explains_zones()
     {
@@ -56,7 +54,7 @@ public sealed class TranscriptTests
         cluster.Check("zones");
     }
 
-    // Goal: the same holds for servers that are alive but unhealthy, and for the settings of an upgrade with zones.
+    // The same holds for servers that are alive but unhealthy, and for the settings of an upgrade with zones.
     [Fact]
     public void Autopilot_explains_obstacles()
     {
@@ -80,7 +78,7 @@ public sealed class TranscriptTests
         cluster.Check("obstacles");
     }
 
-    // Goal: the same holds for each phase of an upgrade.
+    // The same holds for each phase of an upgrade.
     [Fact]
     public void Autopilot_explains_an_upgrade()
     {

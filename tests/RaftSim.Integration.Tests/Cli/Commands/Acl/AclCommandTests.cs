@@ -39,7 +39,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the first token gets a random secret, or the one that is given. It can be created only once.
     [Theory]
     [InlineData("bootstrap", false)]
     [InlineData("bootstrap -", true)]
@@ -69,7 +68,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             "Error bootstrapping: Unexpected response code: 400 (ACL bootstrap already done)", await FailAsync("bootstrap"));
     }
 
-    // Goal: a policy is written, listed, read and deleted.
     [Fact]
     public async Task Policies_are_managed()
     {
@@ -98,7 +96,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             """, Masked(await RunAsync("policy list -json")));
     }
 
-    // Goal: a token is created, used, changed, listed and deleted. A change keeps what it does not name.
     [Fact]
     public async Task Tokens_are_managed()
     {
@@ -148,7 +145,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         Assert.DoesNotContain(accessor, await RunAsync("token list -json"), StringComparison.Ordinal);
     }
 
-    // Goal: a policy has the same rules in every encoding, with or without a byte order mark, and with any line ends.
     [Fact]
     public async Task A_policy_is_read_as_editors_save_it()
     {
@@ -166,7 +162,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         }
     }
 
-    // Goal: bad input, and what only Nomad has, gets one line that names it, and changes nothing.
     [Fact]
     public async Task Mistakes_are_refused_by_name()
     {
@@ -210,7 +205,6 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         Assert.Single(JsonNode.Parse(await RunAsync("token list -json"))!.AsArray());
     }
 
-    // Goal: the error says what is missing: access control on the server, or a token.
     [Theory]
     [InlineData("bootstrap", "(ACL support disabled); start the server with --acl")]
     [InlineData("token self", "No token present in the environment or set via the CLI flag")]

@@ -9,8 +9,6 @@ public sealed class EvaluateCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: an invalid input is reported in one line that names the place, the value and the rule, both in the answer
-    // and on the error output.
     [Theory]
     [InlineData("failure-tolerance", "5", "5: must be a JSON object")]
     [InlineData("failure-tolerance", "{\"voters\":5}", "healthy_voters: must be given")]
@@ -58,7 +56,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal($"error: line 1: {problem}\n", error);
     }
 
-    // Goal: if the table is missing or unknown, the error lists all tables.
     [Theory]
     [InlineData("autopilot evaluate", "error: --table: must be given; the tables are ")]
     [InlineData("autopilot evaluate --table prune", "error: --table \"prune\": must be one of ")]
@@ -70,7 +67,6 @@ public sealed class EvaluateCommandTests : IDisposable
             await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
-    // Goal: help shows an example of an input and its output.
     [Fact]
     public async Task Help_shows_an_example()
     {
@@ -83,8 +79,6 @@ public sealed class EvaluateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: each input line gets one output line, and an invalid one does not affect the others. Blank lines are
-    // counted but not answered.
     [Fact]
     public async Task Lines_after_a_bad_one_are_answered()
     {
@@ -101,7 +95,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal(string.Concat(errors.Select(one => $"error: {one}\n")), error);
     }
 
-    // Goal: the input can come from a file, and a missing file is named.
     [Fact]
     public async Task Inputs_may_come_from_a_file()
     {
@@ -116,7 +109,7 @@ public sealed class EvaluateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: a caller that waits for an answer before the next question gets it.
+    // A caller that waits for an answer before the next question gets it.
     [Fact]
     public async Task Every_answer_is_flushed_before_the_next_line_is_read()
     {
@@ -130,7 +123,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal(2_000, output.ToString().Count(c => c == '\n'));
     }
 
-    // Goal: a time keeps its full precision of nanoseconds, in any time zone.
     [Theory]
     [InlineData("2020-11-02T15:00:00Z", "2020-11-02T15:00:00Z")]
     [InlineData("2020-11-02T15:00:00.000000001Z", "2020-11-02T15:00:00.000000001Z")]
@@ -149,7 +141,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Contains($"\"StableSince\":\"{written}\"", output, StringComparison.Ordinal);
     }
 
-    // Goal: an invalid time, or one outside the supported range, is refused.
     [Theory]
     [InlineData("")]
     [InlineData("2020-11-02")]
@@ -173,8 +164,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.StartsWith($"error: line 1: Now \"{given}\": must be an RFC 3339 time", error, StringComparison.Ordinal);
     }
 
-    // Goal: durations are given in nanoseconds or as Go's text, and are written in nanoseconds. "never" becomes a
-    // negative duration.
     [Theory]
     [InlineData("9223372036854775807", "9223372036854775807")]
     [InlineData("\"1m0.000000001s\"", "60000000001")]
@@ -190,7 +179,7 @@ public sealed class EvaluateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: missing tags are distinguished from an empty list of tags, as in Go.
+    // Missing tags are distinguished from an empty list of tags, as in Go.
     [Theory]
     [InlineData("null")]
     [InlineData("{}")]
@@ -204,7 +193,7 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Contains($"\"Meta\":{tags},", output, StringComparison.Ordinal);
     }
 
-    // Goal: missing settings have Nomad's defaults. A silence of 200 ms is healthy, and one nanosecond more is not.
+    // Missing settings have Nomad's defaults. A silence of 200 ms is healthy, and one nanosecond more is not.
     [Theory]
     [InlineData("", "200ms", "true")]
     [InlineData("", "200.000001ms", "false")]
@@ -220,7 +209,6 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal($"{{\"healthy\":{healthy}}}\n", output);
     }
 
-    // Goal: if a round cannot be planned, the answer contains an error, and the error output explains the reason.
     [Fact]
     public async Task The_reason_why_a_round_cannot_be_planned_is_printed_with_the_answer()
     {
@@ -230,7 +218,7 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal("note: line 1: cannot reconcile: the autopilot state has no leader yet\n", error);
     }
 
-    // Goal: a call that fails according to the input ends the round with its error (raft-autopilot: any Raft error ends
+    // A call that fails according to the input ends the round with its error (raft-autopilot: any Raft error ends
     // the round).
     [Theory]
     [InlineData("\"full\"", 1, "\"full\"")]
@@ -259,7 +247,7 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal($"{{\"calls\":[{string.Join(',', made)}],\"error\":{error}}}\n", output);
     }
 
-    // Goal: a Raft error ends the removals. Requests to the membership layer come first and cannot end the round.
+    // A Raft error ends the removals. Requests to the membership layer come first and cannot end the round.
     [Theory]
     [InlineData("\"full\"", "", ",\"fails_with\":\"full\"", ",\"error\":\"full\"")]
     [InlineData("[{\"id\":\"c\",\"fails_with\":\"lost\"}]", ",\"fails_with\":\"lost\"", "", "")]
@@ -277,7 +265,6 @@ public sealed class EvaluateCommandTests : IDisposable
             output);
     }
 
-    // Goal: if the Raft configuration cannot be read, the removals fail with that error, unless they are disabled.
     [Theory]
     [InlineData("", "\"gone\"")]
     [InlineData("\"reconciliation_enabled\":false,", "null")]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Hosting;
@@ -9,9 +8,10 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests that <c>raftsim autopilot evaluate</c> accepts the same input as the original programs, including variants of
 /// Go's JSON.
 /// </summary>
+[Collection(Exclusive.Name)]
 public sealed class EvaluateLeniencyTests
 {
-    // Goal: a list that is missing or null is empty, as in Go.
+    // A list that is missing or null is empty, as in Go.
     [Theory]
     [InlineData("next-state", """{"Now":"2026-01-01T00:00:00Z"}""", "Voters")]
     [InlineData("next-state", """{"Now":"2026-01-01T00:00:00Z","RaftConfig":{"Servers":null},"KnownServers":null}""", "Voters")]
@@ -30,7 +30,6 @@ public sealed class EvaluateLeniencyTests
         Assert.Empty(answer[member]!.AsArray());
     }
 
-    // Goal: only the status "alive" means that a server is alive. A missing or empty status is unknown.
     [Theory]
     [InlineData("\"alive\"", true, "alive")]
     [InlineData("\"failed\"", false, "failed")]
@@ -56,7 +55,6 @@ public sealed class EvaluateLeniencyTests
         Assert.Equal(told, state["Servers"]!["a"]!["Server"]!["NodeStatus"]!.GetValue<string>());
     }
 
-    // Goal: a server without a status is not alive.
     [Fact]
     public async Task A_server_without_a_status_is_not_alive()
     {
@@ -66,7 +64,6 @@ public sealed class EvaluateLeniencyTests
         Assert.False(answer["healthy"]!.GetValue<bool>());
     }
 
-    // Goal: suffrages are accepted as Raft writes them ("Voter", "Nonvoter", "Staging"), and in other spellings, too.
     [Theory]
     [InlineData("\"Voter\"", true)]
     [InlineData("\"VOTER\"", true)]
@@ -85,7 +82,6 @@ public sealed class EvaluateLeniencyTests
         Assert.Equal(isVoter ? 0 : 1, categories["StaleNonVoters"]!.AsArray().Count);
     }
 
-    // Goal: a whole number is accepted in any notation, and a fraction is never rounded.
     [Theory]
     [InlineData("1e1", true)]
     [InlineData("10.0", true)]
@@ -109,7 +105,7 @@ public sealed class EvaluateLeniencyTests
         Assert.Equal(isWhole ? 0 : 1, exit);
     }
 
-    // Goal: the same holds for nanoseconds and indexes. A silence of 2e8 ns and the index 1e2 are exactly at the
+    // The same holds for nanoseconds and indexes. A silence of 2e8 ns and the index 1e2 are exactly at the
     // limits, so the server is healthy.
     [Theory]
     [InlineData("2e8", "1e2", true)]
@@ -128,7 +124,6 @@ public sealed class EvaluateLeniencyTests
         Assert.Equal(isHealthy, answer["healthy"]!.GetValue<bool>());
     }
 
-    // Goal: every table lists ids in the same order as servers are sorted.
     [Fact]
     public async Task Ids_are_in_the_order_of_servers()
     {
@@ -151,37 +146,25 @@ public sealed class EvaluateLeniencyTests
         Assert.Equal(ordered, Texts(pruned["categories"]!["StaleNonVoters"]!));
     }
 
-    // Goal: JSON in a pipe is UTF-8, regardless of the terminal's locale.
     [Theory]
     [InlineData("en_US.ISO-8859-1")]
     [InlineData("en_US.UTF-8")]
     [InlineData("C")]
+    [Extended]
     public async Task Texts_are_UTF_8_whatever_the_locale(string locale)
     {
         const string Line = """{"raft_servers":[{"ID":"é","Suffrage":"voter"},{"ID":"日本","Suffrage":"ü"}]}""";
-        ProcessStartInfo start = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "raftsim.dll"),
-            "autopilot", "evaluate", "--table", "prune-dead-servers"])
-        {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            StandardInputEncoding = new UTF8Encoding(false),
-            StandardOutputEncoding = Encoding.UTF8,
-            StandardErrorEncoding = Encoding.UTF8,
-        };
-        start.Environment["LC_ALL"] = locale;
-        using Process process = Process.Start(start)!;
-        await process.StandardInput.WriteAsync($"{Line}\n{Line.Replace("ü", "voter", StringComparison.Ordinal)}\n");
-        process.StandardInput.Close();
-        string output = await process.StandardOutput.ReadToEndAsync().WaitAsync(Quick.SafetyNet);
-        string error = await process.StandardError.ReadToEndAsync().WaitAsync(Quick.SafetyNet);
-        await process.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+        await using ChildServer process = ChildServer.Start(
+            "raftsim.dll", ".", new Dictionary<string, string> { ["LC_ALL"] = locale },
+            "autopilot", "evaluate", "--table", "prune-dead-servers");
+        await process.In.WriteAsync($"{Line}\n{Line.Replace("ü", "voter", StringComparison.Ordinal)}\n");
+        process.In.Close();
+        int exit = await process.EndAsync();
 
-        string[] answers = output.Split('\n');
+        string[] answers = process.Out.Text.Split('\n');
         const string Problem = "line 1: raft_servers[1].Suffrage \"ü\": must be voter, nonvoter, non-voter or staging";
-        Assert.Equal((1, Problem), (process.ExitCode, EvaluateCases.ErrorOf(answers[0])));
-        Assert.Equal($"error: {Problem}\n", error);
+        Assert.Equal((1, Problem), (exit, EvaluateCases.ErrorOf(answers[0])));
+        Assert.Equal($"error: {Problem}\n", process.Error.Text);
         Assert.Contains("\"StaleVoters\":[\"é\",\"日本\"]", answers[1], StringComparison.Ordinal);
     }
 

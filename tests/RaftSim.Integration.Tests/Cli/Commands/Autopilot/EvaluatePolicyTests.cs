@@ -8,7 +8,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// </summary>
 public sealed class EvaluatePolicyTests
 {
-    // Goal: the response of a cluster's API can be used as an input line unchanged, and its values appear in the answer.
     [Fact]
     public async Task The_state_of_a_real_cluster_is_valid_input()
     {
@@ -24,8 +23,6 @@ public sealed class EvaluatePolicyTests
             answer.ToJsonString());
     }
 
-    // Goal: if a zone is lost, a server of another zone replaces its voter. The last server of the lost zone is not
-    // removed, and the answer explains why.
     [Fact]
     public async Task A_lost_zone_gets_a_substitute_voter()
     {
@@ -48,7 +45,7 @@ public sealed class EvaluatePolicyTests
             answer["refusals"]!.ToJsonString());
     }
 
-    // Goal: zones, versions and read replicas can also be given in Consul's fields, because Consul's tags have other names.
+    // Zones, versions and read replicas can also be given in Consul's fields, because Consul's tags have other names.
     [Fact]
     public async Task Fields_replace_missing_tags()
     {
@@ -72,7 +69,7 @@ public sealed class EvaluatePolicyTests
             StringComparison.Ordinal);
     }
 
-    // Goal: if the input contains a time, servers have to be stable at that time, as in a cluster. Without one, they
+    // If the input contains a time, servers have to be stable at that time, as in a cluster. Without one, they
     // count as stable. The settings can be those that the API returns.
     [Theory]
     [InlineData(null, "[\"n1\"]")]
@@ -87,7 +84,6 @@ public sealed class EvaluatePolicyTests
         Assert.Equal(promotions, (await AskAsync(state))["promotions"]!.ToJsonString());
     }
 
-    // Goal: an error in a state is reported with its place, the value and the rule.
     [Theory]
     [InlineData("""{"Servers":{"a":{"ID":"b"}}}""", "Servers.a.ID \"b\": must be the id that it is listed under")]
     [InlineData(
@@ -101,7 +97,6 @@ public sealed class EvaluatePolicyTests
         Assert.Equal($"error: line 1: {problem}\n", error);
     }
 
-    // Goal: for a cluster without a leader, the policy has decisions, but there is no round of changes.
     [Fact]
     public async Task Without_a_leader_there_is_no_round()
     {

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Runs every published case for the engine through the command line and its JSON output.</summary>
 public sealed class EvaluateVectorTests
 {
-    // Goal: the answer contains exactly what the table expects. Pruning follows v0.1.6, and reconcile follows v0.3.0,
+    // The answer contains exactly what the table expects. Pruning follows v0.1.6, and reconcile follows v0.3.0,
     // for which the cases of v0.1.6 are valid, too.
     [Theory]
     [InlineData("next-state", 7, "")]
@@ -36,7 +36,7 @@ public sealed class EvaluateVectorTests
         }
     }
 
-    // Goal: any input line is either answered, or refused in one line that names the place and the rule. For one case
+    // Any input line is either answered, or refused in one line that names the place and the rule. For one case
     // of every table, each member is replaced by unexpected values. If several members have the same name, only the
     // first one is replaced.
     [Theory]

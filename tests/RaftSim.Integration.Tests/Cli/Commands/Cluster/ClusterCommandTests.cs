@@ -25,8 +25,6 @@ public sealed partial class ClusterCommandTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: addresses first, then events, each once; every endpoint answers on every server; Ctrl+C ends it with 0;
-    // started again with the same folder it is the same cluster at the same addresses.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_cluster_serves_the_API_stops_on_demand_and_continues(string engine)
@@ -70,7 +68,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             line);
     }
 
-    // Goal: on a busy laptop a healthy cluster reports no unhealthy server, since it has more patience than servers on machines
+    // On a busy laptop a healthy cluster reports no unhealthy server, since it has more patience than servers on machines
     // of their own. What the user sets wins.
     [Theory]
     [InlineData("2s")]
@@ -88,7 +86,6 @@ public sealed partial class ClusterCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: what is in memory leaves nothing on disk.
     [Fact]
     public async Task An_ephemeral_cluster_leaves_no_files()
     {
@@ -101,7 +98,6 @@ public sealed partial class ClusterCommandTests : IDisposable
         Assert.Empty(Directory.EnumerateFileSystemEntries(_folder.Path));
     }
 
-    // Goal: zones, versions and read replicas are dealt out among the servers, and autopilot goes by them.
     [Fact]
     public async Task A_cluster_has_the_requested_zones_versions_and_read_replicas()
     {
@@ -131,7 +127,6 @@ public sealed partial class ClusterCommandTests : IDisposable
                 .Order(StringComparer.Ordinal));
     }
 
-    // Goal: a server that was added while the cluster ran is there again at its old place when the same command continues it.
     [Fact]
     public async Task An_added_server_survives_a_restart()
     {
@@ -163,7 +158,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             _folder.Path, null, "cluster", "--servers", "3"), StringComparison.Ordinal);
     }
 
-    // Goal: two clusters in one folder would be one too many.
+    // Two clusters in one folder would be one too many.
     [Fact]
     public async Task A_folder_in_use_is_reported_in_one_line()
     {

@@ -10,8 +10,6 @@ public sealed partial class ClusterKeysTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: one selects a server by a digit and acts on it by letters. The status and the last line fit its state at any time,
-    // what happened stays above them, and at the end only that is left.
     [Fact]
     public async Task Keys_act_on_the_selected_server()
     {
@@ -56,12 +54,10 @@ public sealed partial class ClusterKeysTests : IDisposable
         }
 
         Task ShowsAsync(string state, string keys) => screen.WaitForAsync(text =>
-            Regex.IsMatch(text, $"\n> {server}  {state} ", RegexOptions.None, Quick.SafetyNet)
+            Regex.IsMatch(text, $"\n> {server}  {state} ")
             && text.EndsWith($"\n{server}: {keys}  | 1-3 select  a add  Ctrl+C stop all", StringComparison.Ordinal));
     }
 
-    // Goal: a server comes by a key, and the last place is the ninth: then the key is no longer offered. A digit without a server
-    // and other keys change nothing.
     [Fact]
     public async Task A_key_adds_servers_up_to_nine()
     {

@@ -10,7 +10,6 @@ public sealed class CompletionTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: commands, options and values are completed from their beginning. Options are suggested only where nothing else fits.
     [Theory]
     [InlineData("raftsim op", "operator")]
     [InlineData("raftsim operator raft ", "list-peers remove-peer transfer-leadership")]
@@ -29,7 +28,6 @@ public sealed class CompletionTests : IDisposable
         Assert.Equal((words, ""), (output.TrimEnd('\n').Replace('\n', ' '), error));
     }
 
-    // Goal: there is a script for each shell, which requests the suggestions and explains where to install it.
     [Fact]
     public async Task Each_shell_has_a_script()
     {

@@ -13,7 +13,6 @@ public sealed partial class DocumentedCommandTests
     private static readonly RootCommand _root =
         CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
 
-    // Goal: the program accepts the examples in its help texts.
     [Fact]
     public void Examples_of_help_are_understood()
     {
@@ -26,7 +25,6 @@ public sealed partial class DocumentedCommandTests
         Assert.Empty(examples.SelectMany(Misunderstood));
     }
 
-    // Goal: the program accepts every command in the documentation.
     [Fact]
     public void Commands_of_all_pages_are_understood()
     {
@@ -35,7 +33,6 @@ public sealed partial class DocumentedCommandTests
         Assert.Empty(commands.SelectMany(Misunderstood));
     }
 
-    // Goal: the commands in the README work in bash, zsh and PowerShell.
     [Fact]
     public void Commands_of_the_README_fit_every_shell()
     {

@@ -6,7 +6,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>The lists of <c>raftsim help</c> agree with the code.</summary>
 public sealed class HelpListTests
 {
-    // Goal: faults and states are described as in their own documentation.
     [Theory]
     [InlineData("faults", "Faults/FaultKind.cs", typeof(FaultKind))]
     [InlineData("states", "Runs/States/SimState.cs", typeof(SimState))]
@@ -24,7 +23,7 @@ public sealed class HelpListTests
         }
     }
 
-    // Goal: every checker that can fail a seed can be looked up. Four only gather facts for the others.
+    // Every checker that can fail a seed can be looked up. Four only gather facts for the others.
     [Fact]
     public async Task Every_checker_is_described()
     {

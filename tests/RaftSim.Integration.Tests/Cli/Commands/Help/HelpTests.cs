@@ -13,7 +13,6 @@ public sealed class HelpTests
     private static readonly RootCommand _root =
         CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
 
-    // Goal: help prints the same as --help, and version the same as each of its options.
     [Theory]
     [InlineData("help", "--help")]
     [InlineData("help cluster", "cluster -h")]
@@ -30,7 +29,6 @@ public sealed class HelpTests
         Assert.Equal(await PrintAsync(option), output);
     }
 
-    // Goal: help for an unknown command is an error that suggests a similar one.
     [Theory]
     [InlineData("clutser", "\"clutser\": no such command; did you mean \"cluster\"?")]
     [InlineData("members", "\"members\": no such command; did you mean \"raftsim server members\"?")]
@@ -38,7 +36,6 @@ public sealed class HelpTests
     public async Task An_unknown_command_gets_a_suggestion(string words, string line) =>
         Assert.Equal($"error: {line}", await InProcess.FailAsync(".", null, ["help", .. words.Split(' ')]));
 
-    // Goal: the first options in a help text are the usual ones; a command's own come before the address and the token.
     [Theory]
     [InlineData("server", "--name --data-dir --http --rpc --peers --join --ephemeral")]
     [InlineData("cluster", "--servers --base-port --data-dir --tls --ephemeral --engine --acl")]
@@ -52,7 +49,6 @@ public sealed class HelpTests
         Assert.Equal(usual, string.Join(' ', rows.Select(static row => row.Split(' ')[2])));
     }
 
-    // Goal: every command has only a few usual options, and its help still names all of them.
     [Fact]
     public void Help_names_every_option_and_few_come_first()
     {
@@ -67,7 +63,6 @@ public sealed class HelpTests
         });
     }
 
-    // Goal: the options for TLS are explained in one place, to which the help of a command points.
     [Fact]
     public async Task Connection_options_have_their_own_topic()
     {
@@ -75,7 +70,6 @@ public sealed class HelpTests
         Assert.Contains("NOMAD_CACERT", await PrintAsync($"help {HelpCommand.ConnectionTopic}"), StringComparison.Ordinal);
     }
 
-    // Goal: the words after help are completed like commands.
     [Theory]
     [InlineData("raftsim help op", "operator\n")]
     [InlineData("raftsim help con", "connection\n")]

@@ -6,6 +6,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests how the program names itself, and where it starts.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class ReleaseTests : IDisposable
 {
     private static readonly string _version = typeof(CommandLine).Assembly.GetName().Version!.ToString(3);
@@ -14,7 +16,6 @@ public sealed class ReleaseTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: --version names the version, and the commit if the sources are a clone.
     [Fact]
     public async Task The_version_names_the_commit()
     {
@@ -25,11 +26,10 @@ public sealed class ReleaseTests : IDisposable
         Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n$", output);
     }
 
-    // Goal: servers report the version of their package, by which autopilot recognizes an upgrade.
+    // Servers report the version of their package, by which autopilot recognizes an upgrade.
     [Fact]
     public void Servers_report_the_version_of_the_package() => Assert.Equal(_version, new RaftServerOptions().Version);
 
-    // Goal: the program starts on a machine that has only a newer .NET.
     [Fact]
     public async Task A_newer_runtime_is_accepted()
     {
@@ -37,7 +37,7 @@ public sealed class ReleaseTests : IDisposable
         Assert.Equal("Major", (string?)JsonNode.Parse(settings)!["runtimeOptions"]!["rollForward"]);
     }
 
-    // Goal: a copy of the program, as in a container, has no sources to run: it names itself in the command that replays a run.
+    // A copy of the program, as in a container, has no sources to run: it names itself in the command that replays a run.
     [Fact]
     public async Task A_copy_replays_with_its_own_name()
     {

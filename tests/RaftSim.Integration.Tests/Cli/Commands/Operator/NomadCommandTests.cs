@@ -12,7 +12,6 @@ public sealed class NomadCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: columns and texts equal those of Nomad, for options with one dash and with two.
     [Theory]
     [InlineData("operator raft list-peers", """
         Node       ID                                    Address         State     Voter  RaftProtocol
@@ -66,7 +65,6 @@ public sealed class NomadCommandTests : IDisposable
         Assert.Equal((expected, ""), (output, error));
     }
 
-    // Goal: health is printed as human-readable text, or as JSON in the order of Nomad's command.
     [Fact]
     public async Task Health_is_printed_as_text_and_as_JSON()
     {
@@ -82,7 +80,7 @@ public sealed class NomadCommandTests : IDisposable
         Assert.StartsWith("{\"Healthy\":true,\"FailureTolerance\":0,\"Servers\":[{", output, StringComparison.Ordinal);
     }
 
-    // Goal: a failure ends with exit code 1 and one line on the error output, which scripts may depend on.
+    // A failure ends with exit code 1 and one line on the error output, which scripts may depend on.
     [Theory]
     [InlineData("operator raft remove-peer", "Error removing peer: Missing peer id required")]
     [InlineData("operator raft remove-peer --peer-id nope",
@@ -106,7 +104,6 @@ public sealed class NomadCommandTests : IDisposable
             _folder.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]));
     }
 
-    // Goal: the members are listed even without a leader, and the error says that it is missing.
     [Fact]
     public async Task Members_are_listed_without_a_leader()
     {

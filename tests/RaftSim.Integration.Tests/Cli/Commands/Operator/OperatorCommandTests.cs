@@ -18,8 +18,6 @@ public sealed class OperatorCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the human-readable output shows the times, each server with the reason for its state, and each event in a
-    // line with its age. The newest event comes last.
     [Fact]
     public async Task Explain_prints_servers_and_events()
     {
@@ -44,7 +42,6 @@ public sealed class OperatorCommandTests : IDisposable
             output);
     }
 
-    // Goal: missing information is mentioned instead of left out.
     [Fact]
     public async Task Explain_reports_that_there_is_no_state_yet()
     {
@@ -58,8 +55,6 @@ public sealed class OperatorCommandTests : IDisposable
         Assert.EndsWith("\nNo events.\n", output, StringComparison.Ordinal);
     }
 
-    // Goal: the JSON output is the server's unchanged response. The environment variable of Nomad's own command names
-    // the server, and an option overrides it.
     [Fact]
     public async Task Explain_can_print_JSON()
     {
@@ -78,7 +73,6 @@ public sealed class OperatorCommandTests : IDisposable
         Assert.Equal(expected + "\n", output);
     }
 
-    // Goal: an error response of the server is reported with its status and text.
     [Fact]
     public async Task A_server_that_refuses_is_reported_in_one_line()
     {
@@ -92,7 +86,6 @@ public sealed class OperatorCommandTests : IDisposable
             await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address + "/x"]));
     }
 
-    // Goal: if there is no server at the address, the error names the address.
     [Fact]
     public async Task An_address_without_a_server_is_reported_in_one_line()
     {
@@ -103,7 +96,6 @@ public sealed class OperatorCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: an invalid address is reported with its source before any request is sent.
     [Theory]
     [InlineData("127.0.0.1:4646")]
     [InlineData("ftp://127.0.0.1")]
@@ -120,7 +112,6 @@ public sealed class OperatorCommandTests : IDisposable
             $"error: NOMAD_ADDR \"{address}\": {Rule}", await InProcess.FailAsync(_folder.Path, environment, Explain));
     }
 
-    // Goal: a response from a different program is detected.
     [Theory]
     [InlineData("{}")]
     [InlineData("null")]
@@ -138,8 +129,6 @@ public sealed class OperatorCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: the whole chain works with a real cluster after one of its servers was killed. A follower forwards the
-    // request, and the answer names the dead server.
     [Fact]
     public async Task A_follower_of_a_real_cluster_reports_why_a_dead_server_stays()
     {

@@ -7,7 +7,9 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the decisions of <c>raftsim operator rolling-restart</c>. tests/e2e/RollingRestart uses real processes.</summary>
+/// <summary>
+/// Tests the decisions of <c>raftsim operator rolling-restart</c>. tests/e2e/RollingRestart uses real processes.
+/// </summary>
 public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -28,7 +30,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         _folder.Dispose();
     }
 
-    // Goal: followers come first, and the leader last after a transfer, also from a release that has no start time.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -51,7 +52,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s3 to:s2 s1", Steps);
     }
 
-    // Goal: a server that reports no start counts as restarted once it reports one, but not while its port stays open.
+    // A server that reports no start counts as restarted once it reports one, but not while its port stays open.
     [Theory]
     [InlineData(true, 0, "1 server was restarted")]
     [InlineData(false, 1, "s2 has not restarted")]
@@ -62,7 +63,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains(text, await RunAsync(exit, "s2"), StringComparison.Ordinal);
     }
 
-    // Goal: a server that becomes the leader during the run waits until the end.
     [Fact]
     public async Task The_order_follows_the_leader()
     {
@@ -71,7 +71,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s1 to:s1 s3", Steps);
     }
 
-    // Goal: servers are chosen and skipped by name, id or Raft address, with or without their HTTP address.
     [Fact]
     public async Task Only_the_chosen_servers_are_restarted()
     {
@@ -80,7 +79,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s3 s2", Steps);
     }
 
-    // Goal: a dry run prints the steps and changes nothing. An address that was only guessed is first asked without the token.
+    // A dry run prints the steps and changes nothing. An address that was only guessed is first asked without the token.
     [Fact]
     public async Task A_dry_run_changes_nothing()
     {
@@ -94,7 +93,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains(("s2", "/v1/agent/self", "hush"), _cluster.Requests);
     }
 
-    // Goal: nothing is restarted while the cluster cannot lose a server, or an argument is wrong.
     [Theory]
     [InlineData("unhealthy", "", "after 2s, s3 is not healthy")]
     [InlineData("unhealthy", "s2", "after 2s, s3.eu.west is not healthy")]
@@ -120,7 +118,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Empty(Steps);
     }
 
-    // Goal: a server without a vote needs no majority. Two voters and a token without TLS are accepted on request.
     [Theory]
     [InlineData("no vote", "s3", "s3")]
     [InlineData("removed", "-allow-outage", "s2 to:s2 s1")]
@@ -133,7 +130,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal(steps, Steps);
     }
 
-    // Goal: the run stops at a server that is not fully back. Once it is, the printed option continues the run.
     [Theory]
     [InlineData("not restarted", "after 2s, s3 has not restarted")]
     [InlineData("silent", "Unexpected response code: 500")]
@@ -159,7 +155,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s3 s3 to:s2 s1", Steps);
     }
 
-    // Goal: a leader that cannot transfer its leadership is not restarted.
     [Fact]
     public async Task A_failed_transfer_stops_the_run()
     {
@@ -168,7 +163,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s3 to:s2 to:s2 to:s2", Steps);
     }
 
-    // Goal: a program that cannot be run is refused before anything is restarted. On Windows only the shell can find that out.
+    // A program that cannot be run is refused before anything is restarted. On Windows only the shell can find that out.
     [TheoryOn(Systems.Unix)]
     [InlineData("./none", "COMMAND \"./none\": must be a program, or a line for the shell")]
     [InlineData("./text", "COMMAND \"./text\": must be executable")]
@@ -178,14 +173,12 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains(reason, await RunAsync(1, "", command), StringComparison.Ordinal);
     }
 
-    // Goal: a command that fails, and a wrong timeout, are reported by their cause.
     [Theory]
     [InlineData("", "stopped at s2: echo s2 && exit 7 failed with exit code 7")]
     [InlineData("-timeout 0s", "--timeout \"0s\": must be a positive duration")]
     public async Task A_wrong_command_is_reported(string arguments, string reason) =>
         Assert.Contains(reason, await RunAsync(1, arguments, "echo $1 && exit 7"), StringComparison.Ordinal);
 
-    // Goal: a command that hangs is reported, and left running.
     [Fact]
     public async Task A_command_that_hangs_is_reported()
     {
@@ -197,7 +190,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         await command.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
     }
 
-    // Goal: a real server reports a start time that stays the same while it runs, and differs from that of the next start.
     [Fact]
     public async Task A_server_reports_its_start()
     {

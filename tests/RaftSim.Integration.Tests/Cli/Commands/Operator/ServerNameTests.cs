@@ -31,7 +31,6 @@ public sealed class ServerNameTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
-    // Goal: each command acts on the same server, whatever it is called.
     [Theory]
     [InlineData("operator raft remove-peer", Second)]
     [InlineData("operator raft remove-peer -peer-id", Second)]
@@ -50,7 +49,6 @@ public sealed class ServerNameTests : IAsyncLifetime
         Assert.Equal([target, target, target, target], Targets);
     }
 
-    // Goal: the HTTP parameters take names, too.
     [Theory]
     [InlineData("DELETE", "operator/raft/peer?id=s2")]
     [InlineData("DELETE", "operator/raft/peer?address=s2.global")]
@@ -64,7 +62,7 @@ public sealed class ServerNameTests : IAsyncLifetime
         Assert.Equal([Second], Targets);
     }
 
-    // Goal: an unknown name gets the list of servers and changes nothing. For force-leave it is no error, as in Nomad.
+    // An unknown name gets the list of servers and changes nothing. For force-leave it is no error, as in Nomad.
     [Theory]
     [InlineData("operator raft remove-peer", 1, "Error removing peer: ")]
     [InlineData("operator raft transfer-leadership", 1, "Error transferring leadership to peer: ")]
@@ -76,7 +74,6 @@ public sealed class ServerNameTests : IAsyncLifetime
         Assert.Empty(Targets);
     }
 
-    // Goal: of two servers with one name neither is removed by it, but each by its address.
     [Fact]
     public async Task A_name_of_two_servers_removes_neither()
     {
@@ -98,7 +95,6 @@ public sealed class ServerNameTests : IAsyncLifetime
             new(new(FakeOperator.IdOf(i)), "s2.global", new($"old:{i}"), false, Suffrage.Voter, "3");
     }
 
-    // Goal: explain with a server leaves out the others, also in JSON.
     [Fact]
     public async Task Explain_shows_only_the_named_server()
     {
@@ -114,11 +110,11 @@ public sealed class ServerNameTests : IAsyncLifetime
             StringComparison.Ordinal);
     }
 
-    // Goal: what-if finds a server of a running cluster by its full name, its id and its address.
     [Theory]
     [InlineData("s2.global")]
     [InlineData(Second)]
     [InlineData("127.0.0.1:4657")]
+    [Extended]
     public async Task What_if_finds_a_server_of_a_running_cluster(string server)
     {
         (string text, _) = await InProcess.EndAsync(

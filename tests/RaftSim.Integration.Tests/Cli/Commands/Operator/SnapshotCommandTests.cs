@@ -13,7 +13,6 @@ public sealed class SnapshotCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a saved state can be inspected without a server, and restored.
     [Fact]
     public async Task A_state_is_saved_inspected_and_restored()
     {
@@ -41,7 +40,6 @@ public sealed class SnapshotCommandTests : IDisposable
         Assert.Contains(cluster.Requests, request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
     }
 
-    // Goal: without a file name, the file gets Nomad's default name. The state of a single server can be saved without a leader.
     [Fact]
     public async Task The_default_file_name_is_the_same_as_in_Nomad()
     {
@@ -52,7 +50,6 @@ public sealed class SnapshotCommandTests : IDisposable
             await RunAsync("save", "-stale", "-address", api.Urls.Single()));
     }
 
-    // Goal: an existing file is never changed, and a failure leaves no file behind.
     [Fact]
     public async Task A_failed_save_changes_no_file()
     {
@@ -73,7 +70,6 @@ public sealed class SnapshotCommandTests : IDisposable
             await FailAsync("restore", "a.snap", "-address", api.Urls.Single()), StringComparison.Ordinal);
     }
 
-    // Goal: invalid arguments are reported with Nomad's text.
     [Theory]
     [InlineData("save a b", "This command takes either no arguments or one: <filename>")]
     [InlineData("restore", "This command takes one argument: <filename>")]

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests requests that arrive while the program starts.</summary>
 public sealed class EarlyRequestTests
 {
-    // Goal: the first request that a port accepts reaches the server, although the port opens before the server starts.
+    // The first request that a port accepts reaches the server, although the port opens before the server starts.
     [Theory]
     [InlineData("server --name s1 --ephemeral --http 127.0.0.1:{0} --rpc 127.0.0.1:{1} --formation-delay 0s")]
     [InlineData("cluster --ephemeral --servers 1 --base-port {0}")]
@@ -19,8 +19,10 @@ public sealed class EarlyRequestTests
             folder.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
 
         HttpResponseMessage? first = null;
+        using CancellationTokenSource net = new(Quick.SafetyNet);
         while (first is null)
         {
+            net.Token.ThrowIfCancellationRequested();
             Assert.False(program.Exit.IsCompleted, program.Error.Text);
             try
             {

@@ -10,8 +10,6 @@ public sealed class EngineTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: only the engine that created a folder can open it. Commands for stored logs refuse the folder with that
-    // reason, and change nothing in it.
     [Theory]
     [InlineData("server --engine builtin --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir")]
     [InlineData("storage inspect --data-dir")]
@@ -28,7 +26,7 @@ public sealed class EngineTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(data));
     }
 
-    // Goal: the same holds for a folder of the built-in engine.
+    // The same holds for a folder of the built-in engine.
     [Fact]
     public async Task A_folder_of_the_built_in_engine_is_rejected_by_dotnext()
     {
@@ -43,7 +41,6 @@ public sealed class EngineTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(data));
     }
 
-    // Goal: if an engine lacks a feature, the program ends at its start with one line that names the setting and the engine.
     [Theory]
     [InlineData("--engine raft", "--engine \"raft\": must be builtin or dotnext")]
     [InlineData("--engine dotnext --enable-redundancy-zones", "the engine dotnext does not support redundancy zones")]

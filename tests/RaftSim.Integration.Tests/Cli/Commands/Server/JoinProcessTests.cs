@@ -3,6 +3,8 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers in separate processes that join a running cluster and leave it.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -26,9 +28,6 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
         _folder.Dispose();
     }
 
-    // Goal: servers join through any member, by option or by invitation, and get votes. One of them leaves permanently,
-    // and a killed one is forced to leave. Both are removed from the Raft configuration at once, and the first two
-    // servers keep running.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Servers_join_and_leave_while_the_others_run(string engine)
@@ -55,7 +54,6 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("", await PutAsync(second, "force-leave?node=s4.global"));
     }
 
-    // Goal: without any option, a server at a fixed address listens for its former cluster, and says so.
     [Fact]
     public async Task A_server_listens_before_it_forms_a_cluster()
     {
@@ -94,10 +92,14 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<string> PutAsync(Running server, string path)
     {
-        using HttpResponseMessage reply = await _client
-            .PutAsync(new Uri($"{server.Http}/v1/agent/{path}"), null).WaitAsync(Quick.SafetyNet);
-        string body = await reply.Content.ReadAsStringAsync();
-        Assert.True(reply.IsSuccessStatusCode, body);
+        (bool isSuccess, string body) = await Quick.RetryAsync(
+            async () =>
+            {
+                using HttpResponseMessage reply = await _client.PutAsync(new Uri($"{server.Http}/v1/agent/{path}"), null);
+                return (reply.IsSuccessStatusCode, Body: await reply.Content.ReadAsStringAsync());
+            },
+            static reply => ChildServer.LacksLeader(reply.Body));
+        Assert.True(isSuccess, body);
         return body;
     }
 

@@ -6,9 +6,11 @@ using static RaftSim.Integration.Tests.Cli.ProcessCluster;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers in separate processes, including <c>kill -9</c>.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class ProcessTests
 {
-    // Goal: after a server is killed, the health status is 429. Then the server is removed, and the cluster is healthy without
+    // After a server is killed, the health status is 429. Then the server is removed, and the cluster is healthy without
     // failure tolerance. When the server returns, it is added and promoted. SIGTERM ends it without an error. LocalClusterTests
     // shows in virtual time that the leader stays the same.
     [Theory]
@@ -36,7 +38,6 @@ public sealed class ProcessTests
         Assert.DoesNotMatch(@"(?m)^(?!\S+ warning \S+: Cannot reach .*no answer within).+$", cluster[victim].Error.Text);
     }
 
-    // Goal: after all servers are killed at once, the configuration and its indexes are unchanged.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task After_all_processes_were_killed_the_configuration_is_as_before(string engine)
@@ -55,8 +56,6 @@ public sealed class ProcessTests
         Assert.Contains("\"MaxTrailingLogs\":77", before, StringComparison.Ordinal);
     }
 
-    // Goal: all servers are killed at once during writes, and only two of three disks return. Every acknowledged write
-    // is still there.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Acknowledged_writes_survive_when_all_die_and_one_stays_away(string engine)
@@ -94,7 +93,6 @@ public sealed class ProcessTests
         }
     }
 
-    // Goal: a server with an emptied folder returns under a new id and replaces the old server.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_with_an_emptied_folder_returns_as_a_new_one(string engine)

@@ -5,6 +5,7 @@ using RaftSim.Simulation.Timing;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the exit code of a range of seeds in which no promise was broken.</summary>
+[Collection(Exclusive.Name)]
 public sealed class CampaignEndTests
 {
     private static readonly SimulationRequest _usual =
@@ -12,8 +13,6 @@ public sealed class CampaignEndTests
 
     private static readonly SimulationResult _plain = new SimWorld(seed: 1, servers: 1).Result;
 
-    // Goal: a large campaign that never reached some state exits with 1 and names the state. One that reached all
-    // states exits with 0, and so does a smaller campaign or one with other than the default worlds.
     [Fact]
     public void A_campaign_that_misses_a_state_exits_with_1_and_names_it()
     {
@@ -30,7 +29,6 @@ public sealed class CampaignEndTests
         Assert.Equal((0, ""), Conclude(_usual with { Faults = FaultPlan.None }, 2_000, default));
     }
 
-    // Goal: a campaign in which a kind of fault never struck exits with 1 and names the fault, if there were enough worlds.
     [Fact]
     public void A_campaign_that_misses_a_fault_exits_with_1_and_names_it()
     {
@@ -42,7 +40,7 @@ public sealed class CampaignEndTests
             (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"), Conclude(request, Of(300, world.Result)));
     }
 
-    // Goal: with a chosen size or number of zones, some kinds of <c>all</c> cannot strike, so none of them has to. Kinds that
+    // With a chosen size or number of zones, some kinds of <c>all</c> cannot strike, so none of them has to. Kinds that
     // were named must strike in every campaign.
     [Fact]
     public void A_campaign_with_worlds_of_a_chosen_shape_need_not_show_every_fault()
@@ -56,8 +54,6 @@ public sealed class CampaignEndTests
             Conclude(_usual with { Servers = 1, Faults = FaultPlan.Of(FaultKind.Bridge) }, campaign));
     }
 
-    // Goal: if something took longer than allowed, the campaign exits with 1 and reports the time. It also exits with 1
-    // if there was nothing to measure.
     [Fact]
     public void A_campaign_in_which_something_takes_too_long_exits_with_1_and_says_how_long()
     {
@@ -79,7 +75,7 @@ public sealed class CampaignEndTests
             (1, "FAILED: commands max <= 2s is required, but the result was 3s\n"), Conclude(request, campaign));
     }
 
-    // Goal: the number of worlds that were not required to recover is reported, because they prove less than the others.
+    // The number of worlds that were not required to recover is reported, because they prove less than the others.
     [Fact]
     public void A_campaign_reports_how_many_worlds_were_unrecoverable()
     {

@@ -5,6 +5,8 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that <c>raftsim simulate</c> starts long campaigns with the runtime settings that suit them.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class CampaignMemoryTests : IDisposable
 {
     private const long Gigabyte = 1L << 30;
@@ -13,7 +15,7 @@ public sealed class CampaignMemoryTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a long campaign gets a heap of 128 MB for each processor. Smaller and then fewer heaps keep them within a sixteenth
+    // A long campaign gets a heap of 128 MB for each processor. Smaller and then fewer heaps keep them within a sixteenth
     // of the memory. Other variables stay.
     [Theory]
     [InlineData(2, 24, "2", "8000000", "4000000")]
@@ -41,7 +43,7 @@ public sealed class CampaignMemoryTests : IDisposable
         Assert.Equal("/home", chosen["HOME"]);
     }
 
-    // Goal: the compiler measures the program only in campaigns of 10 hours and more, unless the user has decided otherwise.
+    // The compiler measures the program only in campaigns of 10 hours and more, unless the user has decided otherwise.
     [Theory]
     [InlineData(599, "HOME=/home", "0")]
     [InlineData(600, "HOME=/home", null)]
@@ -50,7 +52,6 @@ public sealed class CampaignMemoryTests : IDisposable
         profile,
         CampaignMemory.Choose(Range(1, seeds), Environment(variable), 2, Gigabyte)!.GetValueOrDefault("DOTNET_TieredPGO"));
 
-    // Goal: the program starts only once for a short campaign, with settings of the user, and after the second start.
     [Fact]
     public void The_process_restarts_only_when_that_saves_time()
     {
@@ -67,7 +68,7 @@ public sealed class CampaignMemoryTests : IDisposable
         Assert.Null(CampaignMemory.Choose(all, chosen, 2, Gigabyte));
     }
 
-    // Goal: the second start is the same process, so signals reach the campaign, and its caller gets the exit code.
+    // The second start is the same process, so signals reach the campaign, and its caller gets the exit code.
     [FactOn(Systems.Unix)]
     public async Task A_campaign_that_started_again_is_interrupted_as_usual()
     {

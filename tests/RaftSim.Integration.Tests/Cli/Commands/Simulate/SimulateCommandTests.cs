@@ -8,13 +8,13 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests <c>raftsim simulate</c>: the seed and the verdict come first, the hash of the run comes last, and a second run
 /// prints the same.
 /// </summary>
+[Collection(Exclusive.Name)]
 public sealed class SimulateCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a run first prints its verdict and the replay command, and finally its hash. A repetition prints the same.
     [Fact]
     public async Task A_seed_prints_the_verdict_first_and_the_hash_last_and_is_repeatable()
     {
@@ -31,7 +31,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches("^trace [0-9a-f]{32}$", lines[^1]);
     }
 
-    // Goal: the number of servers, the duration and the faults can be selected.
     [Fact]
     public async Task Size_duration_and_faults_can_be_chosen()
     {
@@ -43,7 +42,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains("\nfaults: none\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: the number of zones can be selected, and can be 0.
     [Fact]
     public async Task Zones_can_be_chosen()
     {
@@ -55,11 +53,10 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains(", no zones, ", text, StringComparison.Ordinal);
     }
 
-    // Goal: a range runs all of its seeds, and prints in how many worlds each checker had something to check. Its hash
-    // does not depend on the order in which the cores finish.
     [Theory]
     [InlineData("7..12", "6 of 6 seeds")]
     [InlineData("7..7", "1 of 1 seeds")]
+    [Extended]
     public async Task A_range_of_seeds_prints_the_range_first_and_the_hash_last(string range, string done)
     {
         string first = await SucceedAsync($"simulate --seeds {range} --duration 1s");
@@ -75,8 +72,8 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.EndsWith($"{hash}\n", second, StringComparison.Ordinal);
     }
 
-    // Goal: a failure in a range is repeated in a fresh process before it is reported, and it ends the campaign.
     [Fact]
+    [Extended]
     public async Task A_failure_in_a_range_is_reproduced_in_a_fresh_process()
     {
         (string text, _) = await InProcess.EndAsync(
@@ -90,7 +87,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches("^trace [0-9a-f]{32}$", lines[^1]);
     }
 
-    // Goal: with <c>--twice</c>, both runs of a world are the same, and the output is that of one run.
     [Fact]
     public async Task Worlds_that_run_twice_print_what_one_run_prints()
     {
@@ -98,7 +94,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Equal(once, await SucceedAsync("simulate --seed 44 --duration 2s --twice"));
     }
 
-    // Goal: if the second run of a world differs, the command that repeats this also runs the world twice.
     [Fact]
     public void Worlds_that_differ_the_second_time_are_repeated_twice()
     {
@@ -109,7 +104,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.EndsWith(" --faults none --twice", request.Describe(8), StringComparison.Ordinal);
     }
 
-    // Goal: Ctrl+C ends a campaign cleanly. It reports its progress, and that not all seeds have run.
     [Fact]
     public async Task An_interrupted_range_reports_its_progress()
     {
@@ -122,8 +116,8 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.EndsWith("interrupted: not all seeds have run\n", run.Error.Text, StringComparison.Ordinal);
     }
 
-    // Goal: the hash of each seed is written in order, and equals the hash of a run with that seed alone.
     [Fact]
+    [Extended]
     public async Task The_hashes_of_a_range_are_written_to_a_file()
     {
         await SucceedAsync("simulate --seeds 5..7 --duration 1s --hashes all.txt");
@@ -136,9 +130,8 @@ public sealed class SimulateCommandTests : IDisposable
         }
     }
 
-    // Goal: a run that exceeds a time limit fails, names the limit, and includes it in the replay command. In a range,
-    // the limit applies to all worlds together. A limit that is met changes nothing.
     [Fact]
+    [Extended]
     public async Task A_time_limit_fails_a_run_that_exceeds_it()
     {
         string free = await SucceedAsync("simulate --seed 6 --duration 5s --faults none");
@@ -155,8 +148,8 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains("FAILED: commands p50 <= 1µs is required, but the result was ", error, StringComparison.Ordinal);
     }
 
-    // Goal: a trace describes the run line by line, and writing it changes nothing.
     [Fact]
+    [Extended]
     public async Task A_trace_is_written_to_a_file_and_changes_nothing()
     {
         string silent = await SucceedAsync("simulate --seed 43 --duration 2s");
@@ -167,7 +160,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains(" ClusterFormed: ", trace, StringComparison.Ordinal);
     }
 
-    // Goal: an invalid argument is reported in one line that names the value and the rule, as in every other command.
     [Theory]
     [InlineData("simulate", "specify one of --seed N, --seeds A..B and --scenario FILE")]
     [InlineData("simulate --seed 1 --seeds 1..2", "specify one of --seed N, --seeds A..B and --scenario FILE")]
@@ -205,7 +197,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }
 
-    // Goal: an unknown fault is reported with a list of all faults.
     [Fact]
     public async Task An_unknown_fault_is_reported_with_the_valid_names()
     {
@@ -216,7 +207,6 @@ public sealed class SimulateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: a trace file that cannot be written is reported before anything runs.
     [Fact]
     public async Task A_trace_that_cannot_be_written_is_reported_in_one_line()
     {
@@ -226,8 +216,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.StartsWith("error: --trace no/such/folder/t: ", line, StringComparison.Ordinal);
     }
 
-    // Goal: the run of a scenario prints the seed first and the hash last, like any other run. A second run prints the
-    // same, also with a trace.
     [Fact]
     public async Task A_scenario_is_run_from_its_file()
     {
@@ -246,7 +234,6 @@ public sealed class SimulateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: if an expectation is not met, the program exits with 1, and prints the expectation and the replay command.
     [Fact]
     public async Task A_scenario_that_fails_reports_why_and_how_to_repeat_it()
     {
@@ -259,7 +246,6 @@ public sealed class SimulateCommandTests : IDisposable
             "\nreplay: dotnet run --project src/RaftSim.Cli -- simulate --scenario s.scenario\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: the command that repeats a scenario can be pasted into a shell, also if the path has blanks or special characters.
     [Theory]
     [InlineData("a b.scenario", "\"a b.scenario\"")]
     [InlineData("it's(1).scenario", "\"it's(1).scenario\"")]
@@ -274,7 +260,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains($" simulate --scenario {quoted}\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: an error in a scenario is reported with the file, the line, the value and the rule. A missing file is reported, too.
     [Fact]
     public async Task A_scenario_that_cannot_be_read_is_reported_in_one_line()
     {
@@ -288,7 +273,6 @@ public sealed class SimulateCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: if a run does not fail, there is nothing to shrink. The program reports this and exits with 0.
     [Fact]
     public async Task A_seed_that_does_not_fail_has_nothing_to_shrink()
     {
@@ -298,11 +282,10 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Empty(Directory.GetFiles(Path.Combine(_folder.Path, "left")));
     }
 
-    // Goal: a reduced failure is written as a scenario that fails in the same way, as a test and as a trace. This also
-    // works for a range.
     [Theory]
     [InlineData("--seed 7")]
     [InlineData("--seeds 7..9")]
+    [Extended]
     public async Task A_shrunk_failure_is_written_to_a_folder(string seeds)
     {
         string[] command =
@@ -321,7 +304,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains(" FAILED never-struck: ", trace, StringComparison.Ordinal);
     }
 
-    // Goal: a folder that cannot be created is reported before anything runs.
     [Fact]
     public async Task A_folder_that_cannot_be_made_is_reported_in_one_line()
     {
@@ -334,7 +316,7 @@ public sealed class SimulateCommandTests : IDisposable
     private async Task<string> SucceedAsync(string command)
     {
         await using InProcess run = InProcess.Start(_folder.Path, command.Split(' '));
-        Assert.Equal(0, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(0, await run.EndAsync());
         return run.Out.Text;
     }
 }

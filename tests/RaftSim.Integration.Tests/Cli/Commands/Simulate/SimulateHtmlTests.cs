@@ -4,6 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate --html</c>, which writes the page of a run to a file and does not change the run.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SimulateHtmlTests : IDisposable
 {
     private const string DataBegins = "<script id=\"run\" type=\"application/json\">";
@@ -12,7 +13,6 @@ public sealed class SimulateHtmlTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: with a page, a seed prints the same output as without it, because the run is the same.
     [Fact]
     public async Task A_seed_writes_its_page_and_is_the_same_run()
     {
@@ -24,7 +24,6 @@ public sealed class SimulateHtmlTests : IDisposable
         Assert.True(run.GetProperty("messages").GetProperty("t").GetArrayLength() > 0);
     }
 
-    // Goal: a scenario writes its page, too, with the actions of the script, even if it fails.
     [Theory]
     [InlineData("expect leader", 0)]
     [InlineData("expect voters 5", 1)]
@@ -42,9 +41,8 @@ public sealed class SimulateHtmlTests : IDisposable
         Assert.EndsWith($"trace {run.GetProperty("trace").GetString()}\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: the page of a reduced failure is written to the same folder as its scenario. A range writes the page of the
-    // failing seed.
     [Fact]
+    [Extended]
     public async Task A_shrunk_failure_is_written_as_a_page()
     {
         (string text, _) = await InProcess.EndAsync(
@@ -59,8 +57,6 @@ public sealed class SimulateHtmlTests : IDisposable
         Assert.EndsWith($"trace {whole.GetProperty("trace").GetString()}\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: a page that cannot be written is reported with its path in one line, before anything runs. So is a page for
-    // a range without a single seed to show.
     [Theory]
     [InlineData("--seed 1 --html no/such/folder/p.html", "error: --html no/such/folder/p.html: ")]
     [InlineData("--seeds 1..2 --shrink left --html no/such/folder/p.html", "error: --html no/such/folder/p.html: ")]
@@ -73,7 +69,6 @@ public sealed class SimulateHtmlTests : IDisposable
         Assert.StartsWith(line, told, StringComparison.Ordinal);
     }
 
-    // Goal: a range without a failure creates no page, and does not change an existing one.
     [Fact]
     public async Task A_range_in_which_nothing_fails_writes_no_page()
     {
@@ -94,7 +89,7 @@ public sealed class SimulateHtmlTests : IDisposable
     private async Task<string> SucceedAsync(string command)
     {
         await using InProcess run = InProcess.Start(_folder.Path, command.Split(' '));
-        Assert.Equal(0, await run.Exit.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(0, await run.EndAsync());
         return run.Out.Text;
     }
 }

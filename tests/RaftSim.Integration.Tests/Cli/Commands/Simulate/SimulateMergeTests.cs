@@ -4,13 +4,13 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate --shard … --results …</c> and <c>raftsim simulate merge</c>.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SimulateMergeTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the merged results and report of four shards equal those of a single run. Each shard continues after a failure.
     [Fact]
     public async Task Four_merged_shards_equal_the_single_run()
     {
@@ -28,7 +28,6 @@ public sealed class SimulateMergeTests : IDisposable
         Assert.Equal(Last(report), Last(together));
     }
 
-    // Goal: how long things may take is judged in the joined report, over all worlds.
     [Fact]
     public async Task Time_limits_apply_to_the_merged_report()
     {
@@ -43,8 +42,6 @@ public sealed class SimulateMergeTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: seeds that were requested and have no result are named, and the report fails. Files of earlier versions do not say
-    // what was requested, and are joined as they are.
     [Fact]
     public async Task Missing_seeds_are_reported()
     {
@@ -59,13 +56,12 @@ public sealed class SimulateMergeTests : IDisposable
         await SucceedAsync($"{Worlds} --shard 1/4 --results 1.json");
         await SucceedAsync($"{Worlds} --shard 3/4 --results 3.json");
         await SucceedAsync("simulate merge 3.json some.json 1.json");
-        string old = Regex.Replace(Read("0.json"), "\"Requested\": \\[[^]]*\\],", "", RegexOptions.None, Quick.SafetyNet);
+        string old = Regex.Replace(Read("0.json"), "\"Requested\": \\[[^]]*\\],", "");
         Assert.NotEqual(old, Read("0.json"));
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "old.json"), old);
         await SucceedAsync("simulate merge old.json");
     }
 
-    // Goal: an invalid argument is reported with its rule.
     [Theory]
     [InlineData("simulate --seeds 1..9 --shard 4/4",
         "--shard 4/4: must be I/N, the shard number (from 0) and the number of shards")]

@@ -8,13 +8,14 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate</c> during a run: its progress, and the detection of worlds that hang.</summary>
+[Collection(Exclusive.Name)]
 public sealed class SimulateProgressTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: a range names the seeds in progress. If the process dies, one of them is the cause.
+    // A range names the seeds in progress. If the process dies, one of them is the cause.
     [Fact]
     public async Task A_range_lists_the_running_seeds()
     {
@@ -28,14 +29,13 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.DoesNotContain("running: ", run.Out.Text, StringComparison.Ordinal);
     }
 
-    // Goal: the run of a single world regularly reports its progress.
     [Fact]
     public async Task A_single_world_reports_its_progress()
     {
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
         await using Lines told = new();
-        Terminal terminal = Leaping(TimeSpan.FromSeconds(10), told);
+        Terminal terminal = Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangsAfter) };
         Task<SimulationResult?> run = Task.Run(() => LoneRun.Run(world, _ => Wait(world, isTold), "again", terminal));
 
         Assert.Matches("^seed 8: 0s simulated in [0-9]+ s$", await told.WaitForAsync("seed 8: "));
@@ -43,7 +43,6 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Equal(8UL, (await run.WaitAsync(Quick.SafetyNet))!.Seed);
     }
 
-    // Goal: the time that a process has computed can be read at any moment, also while the process ends.
     [Fact]
     public void The_time_of_a_process_that_ends_can_be_read()
     {
@@ -57,7 +56,6 @@ public sealed class SimulateProgressTests : IDisposable
         }
     }
 
-    // Goal: a world with a step that never ends is reported with its replay command, as in a range.
     [Fact]
     public async Task One_world_that_hangs_is_reported()
     {
@@ -74,7 +72,6 @@ public sealed class SimulateProgressTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: a world that hangs does not hide the failure of another one, also if the results go to a file.
     [Theory]
     [InlineData(null, "\nseed 7\nFAILED after [^:]*: never-struck: ")]
     [InlineData("results", "\nFAILED: 1 of 1 seeds failed\nseed 7 FAILED after [^:]*: never-struck: ")]
@@ -90,7 +87,7 @@ public sealed class SimulateProgressTests : IDisposable
             };
         SimulationResult failure = request.Run(request.World(7), _ => { });
         await using Lines told = new();
-        SeedRange range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told))
+        SeedRange range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told), workers: 2)
         {
             RunSeed = (worker, seed) => seed == 7 ? Fail() : Hang(worker, request.World(seed)),
         };
@@ -106,14 +103,15 @@ public sealed class SimulateProgressTests : IDisposable
             return failure;
         }
 
-        SimulationResult Hang(SeedWorker worker, SimWorld world) => worker.Run(world, () =>
+        // The watched run begins when the progress shows that the failure is recorded.
+        SimulationResult Hang(SeedWorker worker, SimWorld world)
         {
             hangs.Set();
-            return Wait(world, isTold);
-        });
+            told.WaitForAsync("1 of 2 seeds").GetAwaiter().GetResult();
+            return worker.Run(world, () => Wait(world, isTold));
+        }
     }
 
-    // Goal: Ctrl+C stops a single world between two events. The result, the trace and the page contain everything up to then.
     [Fact]
     public async Task An_interrupted_world_keeps_its_output()
     {
@@ -127,7 +125,7 @@ public sealed class SimulateProgressTests : IDisposable
         {
             line = await run.Error.WaitForAsync("seed 8: ");
         }
-        while (!Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]", RegexOptions.None, Quick.SafetyNet));
+        while (!Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]"));
 
         Assert.Equal(1, await run.InterruptAsync());
         Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
@@ -140,7 +138,6 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Contains("\"whole\":0", page, StringComparison.Ordinal);
     }
 
-    // Goal: a second run of the same world is watched like the first one, and does not count as hanging.
     [Fact]
     public void A_second_run_is_watched_like_the_first()
     {
@@ -152,7 +149,7 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.True(worker.Hangs());
     }
 
-    // Goal: a run that hardly gets any processor time does not count as hanging. One that computes without progress
+    // A run that hardly gets any processor time does not count as hanging. One that computes without progress
     // does, and so does one that waits for a very long time.
     [Theory]
     [InlineData(59, 59, false)]
@@ -164,7 +161,6 @@ public sealed class SimulateProgressTests : IDisposable
         isOver,
         Patience.IsOver(TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(waited), TimeSpan.FromSeconds(computed)));
 
-    // Goal: the program does not wait forever for a fresh process that prints nothing.
     [Fact]
     public void A_fresh_process_that_prints_nothing_is_abandoned()
     {
@@ -174,7 +170,6 @@ public sealed class SimulateProgressTests : IDisposable
             "NOT REPRODUCED in a fresh process, which printed nothing for 0s: this is also a bug in the simulator", line);
     }
 
-    // Goal: help lists every fault, and shows no value for options that take none.
     [Fact]
     public async Task Help_names_every_fault()
     {
@@ -201,13 +196,13 @@ public sealed class SimulateProgressTests : IDisposable
         Time = new Leaps(leap),
     };
 
-    // A clock that jumps ahead at each reading.
-    private sealed class Leaps(TimeSpan leap) : TimeProvider
+    // A clock that jumps ahead at each reading, up to an end.
+    private sealed class Leaps(TimeSpan leap, TimeSpan? end = null) : TimeProvider
     {
         private long _now;
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-        public override long GetTimestamp() => Interlocked.Add(ref _now, leap.Ticks);
+        public override long GetTimestamp() => Math.Min(Interlocked.Add(ref _now, leap.Ticks), end?.Ticks ?? long.MaxValue);
     }
 }

@@ -14,7 +14,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests <c>raftsim status</c> against servers. StatusScreenTests tests what it makes of their answers.</summary>
 public sealed class StatusCommandTests
 {
-    // Goal: through a follower, verdict and exit code follow a real cluster from health to the loss of its majority.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_verdict_follows_a_cluster(string engine)
@@ -43,7 +42,6 @@ public sealed class StatusCommandTests
         });
     }
 
-    // Goal: a server without a leader gets no request that it would hold until there is one.
     [Fact]
     public async Task Without_a_leader_nothing_waits_for_one()
     {
@@ -56,7 +54,6 @@ public sealed class StatusCommandTests
         Assert.All(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
     }
 
-    // Goal: without a token the leader is still shown, the missing right is named, and the cluster is not called healthy.
     [Fact]
     public async Task A_missing_right_is_named()
     {
@@ -73,7 +70,6 @@ public sealed class StatusCommandTests
         Assert.Equal("Error reading the status: the token may not read the health of the servers\n", error);
     }
 
-    // Goal: a server that accepts the connection and says nothing is reported after the timeout, for scripts also as JSON.
     [Fact]
     public async Task A_silent_server_is_reported()
     {
@@ -86,7 +82,6 @@ public sealed class StatusCommandTests
         Assert.Equal(("unknown", error.TrimEnd()), ((string?)status["Verdict"], (string?)status["Summary"]));
     }
 
-    // Goal: an invalid timeout is refused with its rule.
     [Theory]
     [InlineData("0s")]
     [InlineData("5")]

@@ -8,9 +8,9 @@ using RaftSim.Client;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests what <c>raftsim status</c> makes of answers like Nomad's.</summary>
+[Collection(Exclusive.Name)]
 public sealed class StatusScreenTests
 {
-    // Goal: with 25 servers, the failing ones come first with their causes, and the rest are summed up.
     [Fact]
     public void Failing_servers_come_first()
     {
@@ -44,7 +44,6 @@ public sealed class StatusScreenTests
             Screen(AnswersOf(servers)));
     }
 
-    // Goal: whatever the names and states of the servers, the status fits into 23 lines of 80 columns.
     [Fact]
     public void Any_cluster_fits_on_one_screen()
     {
@@ -71,7 +70,6 @@ public sealed class StatusScreenTests
         }
     }
 
-    // Goal: -verbose and -json leave out no server.
     [Fact]
     public void The_long_forms_list_every_server()
     {
@@ -83,7 +81,6 @@ public sealed class StatusScreenTests
             ("healthy", 14, 30), ($"{json["Verdict"]}", (int)json["FailureTolerance"]!, json["Servers"]!.AsArray().Count));
     }
 
-    // Goal: a token that may only read operator gets the same status as a management token.
     [Fact]
     public void The_health_report_is_enough()
     {
@@ -91,14 +88,13 @@ public sealed class StatusScreenTests
         Assert.Equal(Screen(answers), Screen(answers with { Raft = null, Members = null }));
     }
 
-    // Goal: the advice names a replaced server by its address, because its name also means its successor.
+    // The advice names a replaced server by its address, because its name also means its successor.
     [Fact]
     public void A_replaced_server_is_named_by_its_address() => Assert.Contains(
         "raftsim server force-leave old:1\n",
         Screen(AnswersOf(new("n1"), new("n2"), new("n2") { Id = "old", Status = "failed", IsHealthy = false })),
         StringComparison.Ordinal);
 
-    // Goal: a cluster that is healthy only because its failed server was removed says what that means.
     [Fact]
     public void A_removed_server_is_not_forgotten()
     {
@@ -107,7 +103,6 @@ public sealed class StatusScreenTests
         Assert.Contains("To survive a failure, start n3 again", screen, StringComparison.Ordinal);
     }
 
-    // Goal: plans that differ only in the server and its waiting time share a line, and an upgrade says what it waits for.
     [Fact]
     public void Equal_plans_share_a_line()
     {
@@ -127,7 +122,6 @@ public sealed class StatusScreenTests
             Screen(answers), StringComparison.Ordinal);
     }
 
-    // Goal: no answer of a server makes the command fail.
     [Fact]
     public void Malformed_answers_do_no_harm()
     {

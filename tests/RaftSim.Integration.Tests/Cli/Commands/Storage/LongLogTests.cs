@@ -13,7 +13,7 @@ public sealed class LongLogTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the tools see the entries that have stayed in the log, and none that were replaced, although they keep no entry.
+    // The tools see the entries that have stayed in the log, and none that were replaced, although they keep no entry.
     [Fact]
     public async Task A_long_log_is_not_loaded()
     {

@@ -20,7 +20,6 @@ public sealed class StorageInspectTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the output shows everything that a server stores, and the folder does not change.
     [Fact]
     public async Task A_folder_is_described_and_not_modified()
     {
@@ -71,7 +70,6 @@ public sealed class StorageInspectTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
 
-    // Goal: entries are listed with a summary of their content.
     [Fact]
     public async Task Entries_are_listed_with_a_summary()
     {
@@ -97,7 +95,6 @@ public sealed class StorageInspectTests : IDisposable
         Assert.Equal([""], lines[8..]);
     }
 
-    // Goal: the JSON output is one object in one line, with its members always in the same order.
     [Fact]
     public async Task JSON_is_one_object_in_one_line()
     {
@@ -120,7 +117,6 @@ public sealed class StorageInspectTests : IDisposable
             text, StringComparison.Ordinal);
     }
 
-    // Goal: the folder of a server that was started once but never joined a cluster can be shown, too.
     [Fact]
     public async Task A_log_without_entries_is_described()
     {
@@ -137,7 +133,6 @@ public sealed class StorageInspectTests : IDisposable
             _folder.Path, null, "storage", "inspect", "--data-dir", empty, "--entries", "1..5"));
     }
 
-    // Goal: a copy without a lock file is read without creating one, and several processes can read it at once.
     [Fact]
     public async Task A_copy_without_a_lock_is_read_as_it_is()
     {
@@ -149,7 +144,7 @@ public sealed class StorageInspectTests : IDisposable
         Assert.False(File.Exists(Path.Combine(_data, ".lock")));
     }
 
-    // Goal: nothing is shown while a server uses the folder, because the output could mix old and new data.
+    // Nothing is shown while a server uses the folder, because the output could mix old and new data.
     [Fact]
     public async Task A_folder_in_use_is_reported_in_one_line()
     {
@@ -163,7 +158,6 @@ public sealed class StorageInspectTests : IDisposable
         }
     }
 
-    // Goal: an invalid range is reported with the rule.
     [Theory]
     [InlineData("5", "must be A..B, two indexes of at least 1, the smaller one first")]
     [InlineData("0..5", "must be A..B, two indexes of at least 1, the smaller one first")]

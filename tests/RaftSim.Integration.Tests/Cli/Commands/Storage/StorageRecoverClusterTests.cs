@@ -16,7 +16,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: two servers, one dead for good: the other is stuck, is recovered, leads, and has its settings with their
+    // Two servers, one dead for good: the other is stuck, is recovered, leads, and has its settings with their
     // indexes. The dead one, with an empty folder, joins as a new server and is promoted.
     [Fact]
     public async Task The_survivor_of_two_continues_and_a_new_server_joins_it()
@@ -50,7 +50,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await WriteAsync(dead, 12);
     }
 
-    // Goal: five servers, three dead for good: of the two others the one with the longer log is recovered with both;
+    // Five servers, three dead for good: of the two others the one with the longer log is recovered with both;
     // they lead, an entry that the dead never acknowledged is committed, and the dead join as new servers and are
     // promoted.
     [Fact]
@@ -64,10 +64,12 @@ public sealed class StorageRecoverClusterTests : IDisposable
         LocalServer other = cluster.Servers.First(server => server != leader);
         LocalServer[] dead = [.. cluster.Servers.Where(server => server != leader && server != other)];
 
-        await Task.WhenAll(dead.Select(server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+        // The write must reach the leader before it steps down, and killing a server takes time.
+        Array.ForEach(dead, static server => server.CutOff());
         AutopilotConfig late = AutopilotConfig.Default with { MaxTrailingLogs = 99 };
         Assert.IsType<ErrorReply>(
             await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).WaitAsync(Quick.SafetyNet));
+        await Task.WhenAll(dead.Select(server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
         Array.ForEach(dead, server => Directory.Delete(FolderOf(server), recursive: true));
         await StuckAsync(cluster, other);
         await Task.WhenAll(leader.StopAsync(), other.StopAsync()).WaitAsync(Quick.SafetyNet);
@@ -114,11 +116,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
 
     private static async Task WriteAsync(LocalServer through, ulong trailing)
     {
-        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(
-            await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)).WaitAsync(Quick.SafetyNet));
+        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await Quick.RetryAsync(
+            () => through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
         AutopilotConfig config = now.Config with { MaxTrailingLogs = trailing };
-        ServerReply written =
-            await through.RequestAsync(new SetAutopilotConfigRequest(config, null)).WaitAsync(Quick.SafetyNet);
+        ServerReply written = await Quick.RetryAsync(
+            () => through.RequestAsync(new SetAutopilotConfigRequest(config, null)), static reply => reply is ErrorReply);
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(written).Applied);
     }
 

@@ -21,7 +21,6 @@ public sealed class StorageRecoverTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: the consequences are explained before anything is written, and only the correct answer starts the recovery.
     [Fact]
     public async Task The_right_confirmation_performs_the_recovery()
     {
@@ -51,7 +50,6 @@ public sealed class StorageRecoverTests : IDisposable
         await InProcess.EndAsync(0, _folder.Path, null, "storage", "verify", "--data-dir", _data);
     }
 
-    // Goal: any other answer, or none, changes nothing.
     [Theory]
     [InlineData("yes\n")]
     [InlineData("\n")]
@@ -68,7 +66,6 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
 
-    // Goal: a script can skip the question, but gets the same explanation. A torn end that a crash left in the log is dropped.
     [Fact]
     public async Task The_yes_option_skips_only_the_confirmation()
     {
@@ -86,7 +83,6 @@ public sealed class StorageRecoverTests : IDisposable
                 $"{server.GetProperty("ID")} {server.GetProperty("Voter")} {server.GetProperty("AddedAt")}"));
     }
 
-    // Goal: if the given servers are a majority, the output recommends to try without a recovery.
     [Fact]
     public async Task A_majority_gets_a_note_that_it_needs_no_recovery()
     {
@@ -95,7 +91,6 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
     }
 
-    // Goal: a server can be listed by its id, and the folder's owner also by the name of the folder.
     [Fact]
     public async Task Servers_are_listed_by_name_or_id()
     {
@@ -105,7 +100,6 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Equal(["server-1", "server-3"], servers.EnumerateArray().Select(static one => one.GetProperty("ID").GetString()));
     }
 
-    // Goal: an invalid list is reported in one line, and nothing is written.
     [Theory]
     [InlineData("10.0.0.1:1,10.0.0.9:1",
         "10.0.0.9:1 is not in the latest configuration in its log, at index 5; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
@@ -126,7 +120,6 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
 
-    // Goal: a second recovery with the same list has nothing to do, and reports that.
     [Fact]
     public async Task A_second_recovery_has_nothing_to_do()
     {
@@ -139,7 +132,6 @@ public sealed class StorageRecoverTests : IDisposable
                 _folder.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
     }
 
-    // Goal: nothing happens without a list, with a running server, or in a folder without a log.
     [Fact]
     public async Task A_missing_option_is_reported_in_one_line()
     {
@@ -157,7 +149,7 @@ public sealed class StorageRecoverTests : IDisposable
                 _folder.Path, null, "storage", "recover", "--data-dir", _data, "--peers", "10.0.0.1:1"));
     }
 
-    // Goal: while the program waits for the operator's answer, no server can start in the folder and change what was shown.
+    // While the program waits for the operator's answer, no server can start in the folder and change what was shown.
     [Fact]
     public async Task The_folder_stays_locked_during_the_confirmation()
     {

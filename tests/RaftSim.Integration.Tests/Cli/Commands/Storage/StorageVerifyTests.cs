@@ -18,7 +18,6 @@ public sealed class StorageVerifyTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: for a valid log, the output shows its size, and the folder does not change.
     [Fact]
     public async Task A_good_log_is_counted()
     {
@@ -31,7 +30,6 @@ public sealed class StorageVerifyTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
 
-    // Goal: while a large folder is read, the progress goes to the error output, separate from the result.
     [Fact]
     public async Task Progress_of_a_long_reading_goes_to_the_error_output()
     {
@@ -43,7 +41,7 @@ public sealed class StorageVerifyTests : IDisposable
         Assert.Contains("2 of 3 segments read, 0 MiB\n", error, StringComparison.Ordinal);
     }
 
-    // Goal: a torn end that a crash has left is only a note, because the server drops it automatically.
+    // A torn end that a crash has left is only a note, because the server drops it automatically.
     [Fact]
     public async Task A_torn_tail_is_a_note()
     {
@@ -61,7 +59,6 @@ public sealed class StorageVerifyTests : IDisposable
         Assert.Equal(before, StoredFolder.Fingerprint(_data));
     }
 
-    // Goal: damage to synced data is an error with the file and the offset.
     [Fact]
     public async Task A_flipped_bit_in_a_middle_segment_is_an_error()
     {
@@ -71,7 +68,6 @@ public sealed class StorageVerifyTests : IDisposable
             + "belongs here, and offset 61504 records that everything up to 22 was synced");
     }
 
-    // Goal: the same holds for a missing segment, and for a header that is truncated, overwritten or in a newer format.
     [Fact]
     public async Task A_missing_segment_and_bad_headers_are_errors()
     {
@@ -90,7 +86,6 @@ public sealed class StorageVerifyTests : IDisposable
         await RefusedAsync($"{StoredFolder.First}, offset 0: this is not the header of a log segment");
     }
 
-    // Goal: an intact entry that no server could use is reported with the frame that contains it.
     [Fact]
     public async Task An_entry_that_no_server_can_use_is_an_error()
     {
@@ -102,8 +97,6 @@ public sealed class StorageVerifyTests : IDisposable
             + "is newer than 1, the newest supported version");
     }
 
-    // Goal: a folder without a log is distinguished from a damaged one. If the server's folder is inside it, the error
-    // names that folder.
     [Fact]
     public async Task A_path_that_is_not_a_data_folder_is_reported_in_one_line()
     {

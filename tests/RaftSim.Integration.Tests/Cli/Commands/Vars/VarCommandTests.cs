@@ -18,7 +18,6 @@ public sealed class VarCommandTests : IDisposable
         _folder.Dispose();
     }
 
-    // Goal: a value can be stored, read exactly, changed by way of a file, listed and deleted. A terminal gets escapes.
     [Fact]
     public async Task Variables_are_written_read_listed_and_purged()
     {
@@ -43,8 +42,6 @@ public sealed class VarCommandTests : IDisposable
         Assert.Equal("Variable not found\n", await RunAsync(1, "get", "app/db"));
     }
 
-    // Goal: when the server that they ask leads and is killed, reads, writes, a watch and the holder of a lock all continue.
-    // The next in line gets the lock only after the first command has ended, and the items are still there.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task All_commands_outlast_the_leader(string engine)
@@ -69,7 +66,7 @@ public sealed class VarCommandTests : IDisposable
         await RunAsync(0, "put", "-force", "a", "k=after");
         await watch.Out.WaitForAsync("after");
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "end"), "");
-        Assert.Equal((0, 0), (await first.Exit.WaitAsync(Quick.SafetyNet), await second.Exit.WaitAsync(Quick.SafetyNet)));
+        Assert.Equal((0, 0), (await first.EndAsync(), await second.EndAsync()));
         Assert.Equal("kept", await RunAsync(0, "get", "-item=k", "job"));
         Assert.Equal((0, "before\nafter\n"), (await watch.InterruptAsync(), watch.Out.Text));
     }

@@ -7,6 +7,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests what the <c>var</c> commands make of arguments, files and the standard input.</summary>
+[Collection(Exclusive.Name)]
 public sealed class VarInputTests : IDisposable
 {
     private const string Hcl = "path = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";
@@ -25,7 +26,6 @@ public sealed class VarInputTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: each way to give a variable sends its items, and the index only if it belongs to this path.
     [Theory]
     [InlineData("/a/ k=v=w e= at=\\@x", "a?cas=0", "k=v=w at=@x")]
     [InlineData("a k=@value -force i=-", "a", "k=\ufeffx\r\n i={\"Items\":{\"s\":\"t\"}}")]
@@ -48,7 +48,6 @@ public sealed class VarInputTests : IDisposable
             items, string.Join(' ', VarInput.Parse(request[2], isHcl: false).Items!.Select(one => $"{one.Key}={one.Value}")));
     }
 
-    // Goal: a mistake gets one line with the value and the rule, and nothing is sent.
     [Theory]
     [InlineData("put a", "variable \"a\": must have an item")]
     [InlineData("put a k", "\"k\": must be KEY=VALUE")]
@@ -80,14 +79,12 @@ public sealed class VarInputTests : IDisposable
         Assert.Empty(server.Requests);
     }
 
-    // Goal: help needs none of the arguments that a command requires.
     [Theory]
     [InlineData("var lock -h")]
     [InlineData("server force-leave --help")]
     public async Task Help_needs_no_arguments(string command) => Assert.Contains(
         "Usage: ", (await InProcess.EndAsync(0, _folder.Path, null, command.Split(' '))).Out, StringComparison.Ordinal);
 
-    // Goal: a specification is refused in one line, or both printed forms of it read back with exactly the same items.
     [Theory]
     [InlineData(true, Hcl, "items = { \"a b\" = \"\\xc3\\xa9\\U0001F600\\101 ${ \"\\n\" } \\x24{\", \"true\" = 1 }")]
     [InlineData(false, """{"Path":"a","Items":{"k":"${\"\u0000\u2028","":"\ud83d\ude00"}}""", """{"Lock":{"TTL":"15s"}}""")]
@@ -110,7 +107,6 @@ public sealed class VarInputTests : IDisposable
             return null;
         });
 
-    // Goal: escapes in HCL mean bytes and characters as in Go, and nothing within ${ }.
     [Fact]
     public void Escapes_are_read_exactly() => Assert.Equal(
         "é😀A\n${\\n}", VarInput.Parse("""items { k = "\xc3\251\U0001F600\u0041\n${\n}" }""", isHcl: true).Items!["k"]);

@@ -3,6 +3,8 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that a command behaves under <c>var lock</c> as it does alone.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 {
     // Reports each signal. It has a worker, which must get none.
@@ -11,14 +13,13 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         for signal in HUP INT USR1 USR2 ALRM ABRT WINCH; do trap "echo got $signal" $signal; done
         trap 'kill $worker && echo got TERM beside the worker; exit 7' TERM
         echo ready $$ $PPID
-        while :; do wait; done
+        while kill -0 $worker; do wait; done
         """;
 
     private readonly TemporaryFolder _folder = new();
     private ScriptedServer _server = null!;
 
-    private string Lock =>
-        $"dotnet '{Path.Combine(AppContext.BaseDirectory, "raftsim.dll")}' var lock {_server.Option} -ttl=1h a";
+    private string Lock => $"dotnet \"$PROGRAM\" var lock {_server.Option} -ttl=1h a";
 
     public async Task InitializeAsync()
     {
@@ -30,11 +31,10 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: each signal reaches the command once, and neither its worker nor a shell before it. The exit code is the command's.
     [FactOn(Systems.Linux)]
     public async Task Signals_reach_only_the_command()
     {
-        await using ChildServer run = Start($"exec env --default-signal {Lock} sh job");
+        await using ChildServer run = Start($"exec {Lock} sh job");
         await run.Out.WaitForAsync("ready");
 
         foreach (string signal in (string[])["HUP", "INT", "USR1", "USR2", "ALRM", "ABRT", "WINCH"])
@@ -47,11 +47,10 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         Assert.Equal("got TERM beside the worker", await run.Out.WaitForAsync("got"));
     }
 
-    // Goal: a signal for the whole process group, such as that of Ctrl+C, is not passed on a second time. A later one is.
     [FactOn(Systems.Linux)]
     public async Task A_signal_for_the_group_arrives_once()
     {
-        await using ChildServer run = Start($"exec setsid env --default-signal {Lock} sh job");
+        await using ChildServer run = Start($"exec setsid {Lock} sh job");
         await run.Out.WaitForAsync("ready");
 
         await ChildServer.SignalAsync($"-- -{run.Id}", "INT");
@@ -65,7 +64,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         Assert.Equal(7, await run.TerminateAsync());
     }
 
-    // Goal: a job that a shell stops and continues, as with Ctrl+Z and bg, does both as a whole. So it does if only this program
+    // A job that a shell stops and continues, as with Ctrl+Z and bg, does both as a whole. So it does if only this program
     // gets the signals: its command must not run while no one renews the lock.
     [TheoryOn(Systems.Linux)]
     [InlineData("-- -")]
@@ -85,7 +84,6 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         await shell.Out.WaitForAsync("got TERM");
     }
 
-    // Goal: the command runs and its end is seen, whatever shell, signals and folder the parent has left.
     [TheoryOn(Systems.Linux)]
     [InlineData("exec env --ignore-signal=CHLD SHELL=/bin/false")]
     [InlineData("mkdir gone; cd gone; rmdir ../gone; exec env --block-signal SHELL=/missing")]

@@ -9,8 +9,6 @@ public sealed class VarRetryTests
     private const string Stored = """{"Path":"a","ModifyIndex":9,"Items":{"k":"v"}}""";
     private const string Missing = "404 variable not found";
 
-    // Goal: a request is repeated only after a passing failure, and a write that may have been done is never called a
-    // conflict.
     [Theory]
     [InlineData("get -item k a", 0, "v", "500 No cluster leader", "503 ", "200 " + Stored)]
     [InlineData("get a", 1, "500 (upgrade s3 first)", "500 upgrade s3 first")]
@@ -35,7 +33,6 @@ public sealed class VarRetryTests
         Assert.Equal(replies.Length, server.Requests.Length);
     }
 
-    // Goal: a watch prints each state once, also if it reads it again after an outage, and follows an index that falls.
     [Fact]
     public async Task A_watch_continues_after_an_outage()
     {

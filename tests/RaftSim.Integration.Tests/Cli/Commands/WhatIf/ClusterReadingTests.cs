@@ -14,7 +14,6 @@ public sealed class ClusterReadingTests
 {
     private const string Zones = """{"EnableRedundancyZones":true}""";
 
-    // Goal: the leader, the votes, the time for which a server has waited and the timing are read, and reported.
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_whole()
     {
@@ -46,7 +45,6 @@ public sealed class ClusterReadingTests
             read.Assumed);
     }
 
-    // Goal: servers that wait for their votes do not save a cluster that loses two of its three voters.
     [Fact]
     public async Task Servers_without_a_vote_do_not_count_as_voters()
     {
@@ -56,7 +54,6 @@ public sealed class ClusterReadingTests
         Assert.Empty(question.Tell(1).Broken);
     }
 
-    // Goal: the leader's edition is the product, and a mix of editions is named.
     [Theory]
     [InlineData("1.11.3+ent", "1.11.3+ent", "nomad-enterprise", "modelled from its documentation alone")]
     [InlineData("1.11.3", "1.11.3+ent", "nomad-enterprise", "run both editions")]
@@ -70,7 +67,7 @@ public sealed class ClusterReadingTests
         Assumes(read, assumed);
     }
 
-    // Goal: only Enterprise has read replicas. The community edition's waits for a vote, and its zones are said to be ignored.
+    // Only Enterprise has read replicas. The community edition's waits for a vote, and its zones are said to be ignored.
     [Theory]
     [InlineData("1.11.3+ent", "replica n3", "A zone has several voters")]
     [InlineData("1.11.3", "waiting n3 healthy 4s", "stores the settings for zones and upgrades, and ignores them")]
@@ -87,7 +84,6 @@ public sealed class ClusterReadingTests
         Assumes(read, assumed);
     }
 
-    // Goal: a server is down if it has failed, has left, is unknown or does not answer the leader, and not if it is merely slow.
     [Theory]
     [InlineData("failed", 2, "40ms", true, "n4 has failed.")]
     [InlineData("left", 2, "40ms", true, "n4 has left or is unknown")]
@@ -106,7 +102,6 @@ public sealed class ClusterReadingTests
         Assert.Contains(read.Found.Concat(read.Assumed), line => line.Contains(said, StringComparison.Ordinal));
     }
 
-    // Goal: a server that should have had its vote long ago is pointed out, unless it is a standby of its zone.
     [Theory]
     [InlineData("1.11.3", true)]
     [InlineData("1.11.3+ent", false)]
@@ -121,7 +116,7 @@ public sealed class ClusterReadingTests
         Assert.Equal(isOverdue, read.Assumed.Any(static line => line.StartsWith("n4 should have", StringComparison.Ordinal)));
     }
 
-    // Goal: a cluster is read when it has no leader, which is when an operator needs an answer most.
+    // A cluster is read when it has no leader, which is when an operator needs an answer most.
     [Fact]
     public async Task A_cluster_without_a_leader_is_read_from_what_the_server_last_knew()
     {
@@ -137,7 +132,6 @@ public sealed class ClusterReadingTests
         Assert.Empty(question.Tell(1).Broken);
     }
 
-    // Goal: a cluster that has lost its majority before gossip notices is not treated as healthy.
     [Fact]
     public async Task A_cluster_with_living_servers_and_no_leader_is_refused()
     {
@@ -146,7 +140,6 @@ public sealed class ClusterReadingTests
         Assert.Contains("no leader answers, although 3 of 3 voters look alive", refusal.Message, StringComparison.Ordinal);
     }
 
-    // Goal: a token that is not a management token suffices, and what it may not read becomes an assumption.
     [Fact]
     public async Task What_a_token_may_not_read_is_assumed()
     {
@@ -157,7 +150,6 @@ public sealed class ClusterReadingTests
         Assumes(read, "The token may not read /v1/agent/self, so all servers are assumed to have raft_multiplier=1");
     }
 
-    // Goal: the timing of an agent that is not one of the servers does not count, and other regions and outsiders are named.
     [Fact]
     public async Task Servers_outside_the_cluster_are_left_out()
     {
@@ -171,7 +163,6 @@ public sealed class ClusterReadingTests
         Assumes(read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these");
     }
 
-    // Goal: any names give a question that can be saved and read again, and each change of a name is reported.
     [Fact]
     public async Task Names_that_the_language_cannot_hold_are_changed()
     {
@@ -184,7 +175,6 @@ public sealed class ClusterReadingTests
         Assert.Equal(read.Cluster.ToString(), SimScenario.Parse(read.Cluster.ToString()).ToString());
     }
 
-    // Goal: an older RaftSim server, which reports neither timing nor engine, is recognized, and both are assumed.
     [Fact]
     public async Task An_older_RaftSim_server_gives_an_assumption()
     {
@@ -194,7 +184,6 @@ public sealed class ClusterReadingTests
         Assumes(read, "n1 does not report its timing", "assumed to have the default timing and the built-in engine");
     }
 
-    // Goal: our own servers report their timing and their engine, and what the simulator lacks of them is said.
     [Theory]
     [InlineData("builtin", "Autopilot only checks health")]
     [InlineData("dotnext", "With dotnext, an election takes")]

@@ -4,11 +4,13 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that <c>raftsim what-if</c> starts with the runtime settings that suit it.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class ShortRunSettingsTests
 {
     private const string Delay = "DOTNET_TC_CallCountingDelayMs";
 
-    // Goal: the variables of the user stay, and the second start is the last one.
+    // The variables of the user stay, and the second start is the last one.
     [Fact]
     public void Only_missing_settings_are_added()
     {
@@ -21,7 +23,7 @@ public sealed class ShortRunSettingsTests
         Assert.Null(ShortRunSettings.AddTo(all));
     }
 
-    // Goal: the real program has the settings when it opens the question, and answers it once.
+    // The real program has the settings when it opens the question, and answers it once.
     [FactOn(Systems.Linux)]
     public async Task What_if_runs_with_the_settings()
     {

@@ -3,13 +3,14 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if</c> tries remedies when the cluster is lost or an expectation fails.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class WhatIfAdviceTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();
 
     public void Dispose() => _shell.Dispose();
 
-    // Goal: each kind of remedy is found where it helps, and the command of every remedy shows the verdict that was promised.
     [Theory]
     [InlineData("for 5s;at 1s kill any 2", 0, "--more-servers 2")]
     [InlineData("for 25s;at 1s kill s0;never voters below 3", 1, "--min-quorum 3")]
@@ -38,7 +39,6 @@ public sealed class WhatIfAdviceTests : IDisposable
         }
     }
 
-    // Goal: the verdict comes before the story, and the advice after it; a question without a file gets --servers.
     [Fact]
     public async Task The_order_is_verdict_then_story_then_advice()
     {
@@ -50,7 +50,6 @@ public sealed class WhatIfAdviceTests : IDisposable
             text);
     }
 
-    // Goal: a remedy that helps under the first seeds, but not under all, is not printed.
     [Fact]
     public async Task A_remedy_must_work_under_every_seed()
     {
@@ -63,7 +62,7 @@ public sealed class WhatIfAdviceTests : IDisposable
             " --more-servers 4", (string?)Assert.Single(advice["Remedies"]!.AsArray())!["Command"], StringComparison.Ordinal);
     }
 
-    // Goal: a remedy that passes the asked seeds is still left out if it needs luck or exact timing, makes the number of voters
+    // A remedy that passes the asked seeds is still left out if it needs luck or exact timing, makes the number of voters
     // even, or only adds to another one.
     [Theory]
     [InlineData(
@@ -83,7 +82,6 @@ public sealed class WhatIfAdviceTests : IDisposable
         Assert.DoesNotContain(poor.Split(" --")[0], remedies.ToJsonString(), StringComparison.Ordinal);
     }
 
-    // Goal: the loss of everything is not avoided by servers that the question does not name, or by splitting a crash.
     [Theory]
     [InlineData("crash s0 s1 s2")]
     [InlineData("kill all")]
@@ -95,7 +93,6 @@ public sealed class WhatIfAdviceTests : IDisposable
         Assert.Contains("raftsim storage recover", advice, StringComparison.Ordinal);
     }
 
-    // Goal: no remedies are tried if nothing goes wrong, or if the question expects the loss.
     [Theory]
     [InlineData("for 5s;at 1s kill any 1")]
     [InlineData("for 5s;at 1s kill any 2;expect no-leader")]

@@ -7,13 +7,14 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>The check-up of <c>raftsim what-if</c>: the usual questions, in one table.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class WhatIfCheckUpTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();
 
     public void Dispose() => _shell.Dispose();
 
-    // Goal: a sound cluster passes although one failure too many stops it, and each row's command gives that row's answer.
     [Fact]
     public async Task A_sound_cluster_passes_and_each_row_can_be_repeated()
     {
@@ -30,7 +31,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         }
     }
 
-    // Goal: each wait of the runbook is enough for its plan under other seeds, and a third of the needed time is not.
+    // Each wait of the runbook is enough for its plan under other seeds, and a third of the needed time is not.
     [Fact]
     public async Task The_waits_of_the_runbook_hold_and_are_needed()
     {
@@ -60,7 +61,6 @@ public sealed class WhatIfCheckUpTests : IDisposable
         }
     }
 
-    // Goal: each zone is lost in turn, a failure gets advice and the exit code 1, and the page escapes names.
     [Fact]
     public async Task A_cluster_with_a_majority_in_one_zone_fails()
     {
@@ -77,14 +77,12 @@ public sealed class WhatIfCheckUpTests : IDisposable
         Assert.DoesNotContain("<b>", page, StringComparison.Ordinal);
     }
 
-    // Goal: a cluster without tolerance fails, also where it would come back after an outage.
     [Fact]
     public async Task A_single_server_fails() => Assert.Equal(
         "leader failed, tolerance skipped, one-more expected, zone skipped, rolling-reboot failed, replace-all failed, "
             + "partition skipped",
         ResultsOf(await _shell.JsonAsync("what-if --check-up --servers 1 --seed 1 --no-advice", exit: 1)));
 
-    // Goal: a table that is wider than the terminal wraps, and keeps every result.
     [Fact]
     public async Task The_table_fits_a_terminal_of_80_columns()
     {
@@ -94,7 +92,6 @@ public sealed class WhatIfCheckUpTests : IDisposable
         Assert.Matches(@"(?s)\nThe leader dies +failed +lost in.* expected .*\nRolling reboot +failed ", screen.Text);
     }
 
-    // Goal: --from alone is a check-up, and the cluster that it saves gets the same one.
     [Fact]
     public async Task A_running_cluster_gets_a_check_up_without_a_question()
     {

@@ -8,6 +8,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if --from</c>: the question is about a running cluster, which is only read.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class WhatIfClusterTests : IDisposable
 {
     // As the original program answers: votes in Raft's order, everything else in the tags of the members.
@@ -23,7 +25,6 @@ public sealed class WhatIfClusterTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: servers, versions and settings of a cluster that answers as Nomad does are those of the story, and it is only read.
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_and_not_changed()
     {
@@ -42,7 +43,7 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);
     }
 
-    // Goal: a server that has failed already is down in the story, too, so that one more failure stops the cluster.
+    // A server that has failed already is down in the story, too, so that one more failure stops the cluster.
     [Fact]
     public async Task A_server_that_has_failed_is_down_in_the_story()
     {
@@ -52,7 +53,7 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("There is no leader.", text, StringComparison.Ordinal);
     }
 
-    // Goal: the same of a cluster of our own, with its settings and names.
+    // The same of a cluster of our own, with its settings and names.
     [Fact]
     public async Task A_RaftSim_cluster_is_read()
     {
@@ -70,7 +71,6 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.EndsWith(" 3 voters: s1, s2 and s3, of which s3 is down.", text.TrimEnd('\n'), StringComparison.Ordinal);
     }
 
-    // Goal: a refusal, or an answer of another program, is an error of one line.
     [Theory]
     [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied); --token must give a token that")]
     [InlineData(200, "{}", "did not respond like Nomad's API: it has no list of Servers")]

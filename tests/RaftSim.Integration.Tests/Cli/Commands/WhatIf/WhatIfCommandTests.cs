@@ -6,6 +6,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if</c>: a question is asked of the simulator, and its answer is a story.</summary>
+[Collection(Exclusive.Name)]
 public sealed class WhatIfCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -15,9 +16,9 @@ public sealed class WhatIfCommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // Goal: every example that comes with the program gives a story, and meets its expectations.
     [Theory]
     [MemberData(nameof(Examples))]
+    [Extended]
     public async Task An_example_meets_its_expectations(string name)
     {
         string text = await SucceedAsync($"what-if {name} --seeds 1..4");
@@ -27,7 +28,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Contains($"\n{name} ", "\n" + await SucceedAsync("what-if --list"), StringComparison.Ordinal);
     }
 
-    // Goal: common questions need no file, and the command that is printed shows the worst run again.
     [Fact]
     public async Task A_question_given_by_options_is_answered_and_can_be_repeated()
     {
@@ -45,7 +45,6 @@ public sealed class WhatIfCommandTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    // Goal: other settings for a question of a file; what options say counts in place of the file's own lines.
     [Fact]
     public async Task Options_change_a_question_of_a_file()
     {
@@ -54,7 +53,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Contains(" 7 voters: ", text, StringComparison.Ordinal);
     }
 
-    // Goal: programs get one JSON object.
     [Fact]
     public async Task The_report_is_available_as_JSON()
     {
@@ -68,7 +66,7 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Equal("1m0s", end.GetProperty("Range").GetProperty("Max").GetString());
     }
 
-    // Goal: the model of Nomad has no timeline, so its page is the report.
+    // The model of Nomad has no timeline, so its page is the report.
     [Fact]
     public async Task The_page_for_Nomad_is_a_report()
     {
@@ -79,7 +77,6 @@ public sealed class WhatIfCommandTests : IDisposable
             await File.ReadAllTextAsync(Path.Combine(_folder.Path, "p.html")));
     }
 
-    // Goal: a long story has every step.
     [Fact]
     public async Task No_part_of_a_story_is_hidden()
     {
@@ -87,8 +84,8 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.All((string[])["s0", "s1", "s2"], name => Assert.Matches($"(?s){name} stops.*{name} starts", usual));
     }
 
-    // Goal: an expectation that is not met in some run ends the command with 1, and the answer says which.
     [Fact]
+    [Extended]
     public async Task An_expectation_that_is_not_met_is_an_error()
     {
         await WriteAsync("q.txt", "at 10s stop any 2\nexpect healthy\n");
@@ -98,7 +95,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Equal("error: 2 of 2 runs did not go as expected\n", error);
     }
 
-    // Goal: a question is saved so that it can be asked again, by the simulator, too.
     [Fact]
     public async Task A_saved_question_is_the_same_question()
     {
@@ -108,7 +104,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Contains("\ntrace ", await SucceedAsync("simulate --scenario q.txt"), StringComparison.Ordinal);
     }
 
-    // Goal: a file is read however it was saved, in any letter case, and with the line ends of Windows.
     [Theory]
     [InlineData("utf-8", "at 10s  stop s1")]
     [InlineData("utf-16", "at 10s  stop s1")]
@@ -123,7 +118,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Equal(expected.Split('\n')[1..], text.Split('\n')[1..]);
     }
 
-    // Goal: an error is one line with the value and the rule, or with a suggestion.
     [Theory]
     [InlineData("lose-zone", "\"lose-zone\": no such file or example; did you mean \"lose-a-zone\"?")]
     [InlineData("nothing", "\"nothing\": no such file or example; --list shows the examples")]
@@ -161,7 +155,6 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.StartsWith("error: " + line, told, StringComparison.Ordinal);
     }
 
-    // Goal: a Ctrl+C ends the runs, and says how far they were.
     [Fact]
     public async Task An_interruption_ends_the_runs()
     {

@@ -6,13 +6,14 @@ using RaftSim.Client;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>what-if --from</c> about a cluster whose outage has just begun.</summary>
+[Collection(Exclusive.Name)]
 public sealed class WhatIfDoubtTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();
 
     public void Dispose() => _shell.Dispose();
 
-    // Goal: each kind of evidence counts, and one slow answer does not. A report has INDEX/CONTACT, the leader first.
+    // Each kind of evidence counts, and one slow answer does not. A report has INDEX/CONTACT, the leader first.
     [Theory]
     [InlineData("9/0 9/20 9/30; 9/0 9/21 9/11", "", true)]
     [InlineData("9/0 9/20 9/30; 9/0 9/21 9/30", "2", true)]
@@ -37,11 +38,11 @@ public sealed class WhatIfDoubtTests : IDisposable
             """));
     }
 
-    // Goal: a server in doubt is named first, and is down in the answer and in the saved question.
     [Theory]
     [InlineData("n2", "alive", "n1 does not answer")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]
+    [Extended]
     public async Task A_server_in_doubt_is_down(string leader, string status, string reason)
     {
         FakeNomad nomad = new(new("n1") { Status = status, IsFrozen = true }, new("n2"), new("n3")) { Leader = leader };
@@ -54,7 +55,7 @@ public sealed class WhatIfDoubtTests : IDisposable
         Assert.Equal("lost", (string?)(await _shell.JsonAsync("what-if q.txt --seed 1 --no-advice"))["Grade"]);
     }
 
-    // Goal: only an answer without evidence has a caveat, and that says what a death would change.
+    // Only an answer without evidence has a caveat, and that says what a death would change.
     [Theory]
     [InlineData(3, "/nothing", "")]
     [InlineData(3, ClusterHealth.Path, "If n1 were already dead, the verdict would change: Lost.")]

@@ -7,7 +7,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>The options of what-if that add lines to a question or change them. Nothing is run.</summary>
 public sealed class WhatIfEditTests
 {
-    // Goal: each option changes the steps and the length as the manual says, and leaves the other lines their meaning.
     [Theory]
     [InlineData("", "--kill leader,s1 --restart-after 5s", "10s kill leader s1;15s restart all;1m0s")]
     [InlineData("", "--delay s1,s2=150ms", "10s delay s1 s2 150ms;1m0s")]
@@ -43,7 +42,6 @@ public sealed class WhatIfEditTests
         Assert.Equal(expected, $"{steps}{asked.Scenario.Duration}");
     }
 
-    // Goal: further servers have the version of the others, and go to a third zone first, then to the smallest.
     [Fact]
     public void More_servers_resemble_the_others()
     {
@@ -52,7 +50,6 @@ public sealed class WhatIfEditTests
         Assert.Contains("\nzone z2 a4\nversion 1.9.0 a4\nzone y a5\n", text, StringComparison.Ordinal);
     }
 
-    // Goal: options override the product and the timing of a file, and --timing can be repeated.
     [Fact]
     public void Product_and_timing_come_from_options() => Assert.Contains(
         "\nproduct nomad-enterprise\ntiming raft_multiplier=5 leave_on_terminate=true\n",

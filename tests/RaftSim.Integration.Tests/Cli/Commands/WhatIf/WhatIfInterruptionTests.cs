@@ -5,9 +5,10 @@ using System.Text.RegularExpressions;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>After Ctrl+C, <c>raftsim what-if</c> prints what it knows so far, marks it as partial, and ends with 1.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
 public sealed class WhatIfInterruptionTests
 {
-    // Goal: the runs that were completed get a verdict and a story, and no remedies are tried.
     [Fact]
     public async Task A_question_is_answered_from_the_runs_so_far()
     {
@@ -19,7 +20,6 @@ public sealed class WhatIfInterruptionTests
         Assert.DoesNotContain("Advice", text, StringComparison.Ordinal);
     }
 
-    // Goal: a remedy that was not confirmed is not printed, and the advice does not claim that none works.
     [Fact]
     public async Task Advice_is_marked_as_partial() => Assert.EndsWith(
         "\nAdvice\n  Partial advice: the search was interrupted before all remedies were tried.\n"
@@ -27,7 +27,7 @@ public sealed class WhatIfInterruptionTests
         await InterruptAsync("^See the worst run", "what-if --kill 2 --duration 15s --seeds 1..2"),
         StringComparison.Ordinal);
 
-    // Goal: a check-up that is not complete has not passed.
+    // A check-up that is not complete has not passed.
     [Fact]
     public async Task A_check_up_shows_the_rows_so_far()
     {
@@ -60,7 +60,7 @@ public sealed class WhatIfInterruptionTests
         public override void WriteLine(string? value)
         {
             Write($"{value}\n");
-            if (Regex.IsMatch(value ?? "", line, RegexOptions.None, Regex.InfiniteMatchTimeout))
+            if (Regex.IsMatch(value ?? "", line))
             {
                 interruption.Cancel();
             }
