@@ -55,6 +55,6 @@ internal sealed class Descendants
         await process.WaitForExitAsync();
     }
 
-    private static Process Start(string script, string marker) =>
-        Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", marker]) { RedirectStandardInput = true })!;
+    private static Process Start(string script, string marker) => Process.Start(
+        new ProcessStartInfo("sh", ["-c", script, "sh", marker]) { UseShellExecute = false, RedirectStandardInput = true })!;
 }

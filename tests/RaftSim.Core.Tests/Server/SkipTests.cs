@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Wire;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using RaftSim.Grpc;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Grpc;
 

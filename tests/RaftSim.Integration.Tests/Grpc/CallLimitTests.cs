@@ -7,7 +7,6 @@ using Grpc.Core;
 using RaftSim.Grpc;
 using RaftSim.Grpc.Protocol;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;

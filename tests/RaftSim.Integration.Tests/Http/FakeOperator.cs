@@ -1,5 +1,4 @@
 using RaftSim.Autopilot;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;

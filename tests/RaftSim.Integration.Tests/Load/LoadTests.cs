@@ -77,7 +77,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         })];
 
         SortedDictionary<string, int> replies = await MeasureAsync("requests at once", _http, _ => read);
-        
+
         // How many are served before they give up depends on the machine, so only the long checks require a rate.
         Assert.InRange(replies.GetValueOrDefault("HTTP/1.1 200 OK"), Repeats.Of(quick: 1, full: _callers / 10), _callers);
         await MeasureAsync("slow callers", _http, i => i % 2 == 0 ? slowHeader : slowBody);

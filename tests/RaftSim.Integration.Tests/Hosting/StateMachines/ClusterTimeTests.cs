@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using Alarm = RaftSim.TestUtilities.AlarmMachine.Alarm;

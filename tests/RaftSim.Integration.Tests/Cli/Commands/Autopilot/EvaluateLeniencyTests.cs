@@ -1,6 +1,4 @@
-using System.Text;
 using System.Text.Json.Nodes;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 

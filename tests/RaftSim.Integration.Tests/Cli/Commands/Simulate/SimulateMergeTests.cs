@@ -56,7 +56,7 @@ public sealed class SimulateMergeTests : IDisposable
         await SucceedAsync($"{Worlds} --shard 1/4 --results 1.json");
         await SucceedAsync($"{Worlds} --shard 3/4 --results 3.json");
         await SucceedAsync("simulate merge 3.json some.json 1.json");
-        string old = Regex.Replace(Read("0.json"), "\"Requested\": \\[[^]]*\\],", "");
+        string old = new Regex("\"Requested\": \\[[^]]*\\],").Replace(Read("0.json"), "");
         Assert.NotEqual(old, Read("0.json"));
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "old.json"), old);
         await SucceedAsync("simulate merge old.json");

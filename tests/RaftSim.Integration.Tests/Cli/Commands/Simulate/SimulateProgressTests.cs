@@ -120,12 +120,13 @@ public sealed class SimulateProgressTests : IDisposable
             terminal => terminal with { Time = new Leaps(TimeSpan.FromSeconds(2)) },
             "simulate", "--seed", "8", "--servers", "3", "--duration", "8760h", "--trace", "trace", "--html", "page.html");
 
+        Regex hasRunLong = new("^seed 8: [0-9]+[hm][0-9]");
         string line;
         do
         {
             line = await run.Error.WaitForAsync("seed 8: ");
         }
-        while (!Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]"));
+        while (!hasRunLong.IsMatch(line));
 
         Assert.Equal(1, await run.InterruptAsync());
         Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
