@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Variables;
@@ -168,10 +169,10 @@ public sealed class EmbeddingTests
         using HttpClient client = app.GetTestClient();
         using CancellationTokenSource gone = new();
         Task<HttpResponseMessage> request = client.GetAsync("/v1/operator/autopilot/health", gone.Token);
-        await server.Asked.Task;
+        await server.Asked.Task.WaitAsync(Quick.SafetyNet);
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
-        await server.Cancelled.Task;
+        await server.Cancelled.Task.WaitAsync(Quick.SafetyNet);
     }
 
     [Fact]
@@ -217,10 +218,10 @@ public sealed class EmbeddingTests
         public async Task<ServerReply> RequestAsync(
             ServerRequest request, CancellationToken cancellationToken = default)
         {
-            await using CancellationTokenRegistration registration = cancellationToken.Register(Cancelled.SetResult);
             Asked.SetResult();
-            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
-            throw new InvalidOperationException("An endless wait has ended.");
+            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Cancelled.SetResult();
+            throw new OperationCanceledException(cancellationToken);
         }
     }
 }
