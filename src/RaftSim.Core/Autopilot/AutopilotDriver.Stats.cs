@@ -8,6 +8,7 @@ public sealed partial class AutopilotDriver
     private readonly SortedDictionary<ServerId, ServerStats> _fetched = [];
 
     private readonly SortedSet<ServerId> _departed = [];
+    private readonly StallDetector _stalls;
 
     // Continues from run to run, so that a reply to an earlier run is recognized.
     private ulong _round;
@@ -20,6 +21,7 @@ public sealed partial class AutopilotDriver
 
     // The end of the local log when the open round began. The stats of that round are judged against it.
     private LogEnd _roundLogEnd;
+    private LogIndex _roundCommit;
 
     // The log end that the stats of the latest state were judged against.
     private LogEnd _stateLogEnd;
@@ -80,6 +82,7 @@ public sealed partial class AutopilotDriver
         // Recorded before any server is asked. Compared with the log end at the time of the answers, every server would
         // seem to lag by the entries written while the leader waited for a dead server.
         _roundLogEnd = new(view.LastTerm, view.LastIndex);
+        _roundCommit = view.Commit;
         _askAgainAt = now + AskAgainAfter;
         _fetched.Clear();
         _askFrom = [];
@@ -103,7 +106,7 @@ public sealed partial class AutopilotDriver
         _unanswered = _askFrom.Count;
         if (_unanswered == 0)
         {
-            EndRound(view);
+            EndRound(view, now);
         }
     }
 
@@ -148,10 +151,10 @@ public sealed partial class AutopilotDriver
     private bool MayAsk(ServerId server, MonoTime now) =>
         !_outstanding.TryGetValue(server, out StatsRequest request) || now >= request.AskedAt + (_stateInterval / 8 * 7);
 
-    private void EndRound(AutopilotInputs view)
+    private void EndRound(AutopilotInputs view, MonoTime now)
     {
         _roundOpen = false;
-        AutopilotInputs inputs = Complete(view, _roundLogEnd, [.. _fetched]);
+        AutopilotInputs inputs = Complete(view, _roundLogEnd, view.Config is null ? [] : WithStalls(view.StallTimeout, now));
         StateOutcome outcome = AutopilotEngine.ComputeState(inputs, Remembered, _promoter);
         if (outcome.State is null)
         {
@@ -167,6 +170,19 @@ public sealed partial class AutopilotDriver
         RaiseHealth(inputs, outcome.State);
     }
 
+    // Returns the reports of the round that ends, with the stalls that they show.
+    private List<KeyValuePair<ServerId, ServerStats>> WithStalls(Duration timeout, MonoTime now)
+    {
+        StallDetector.Round round = new(_roundBegan, now, _roundCommit);
+        List<KeyValuePair<ServerId, ServerStats>> reports = new(_fetched.Count);
+        foreach ((ServerId server, ServerStats stats) in _fetched)
+        {
+            reports.Add(new(server, stats with { StalledFor = _stalls.Observe(server, stats.LastIndex, round, timeout) }));
+        }
+
+        return reports;
+    }
+
     /// <summary>
     /// Records that a server has left the Raft configuration. If a server returns with this id, it counts as newly
     /// seen, even after less than an interval, because it may have another disk. Does nothing while stopped.
@@ -175,6 +191,7 @@ public sealed partial class AutopilotDriver
     {
         if (IsRunning)
         {
+            _stalls.Forget(server);
             _departed.Add(server);
             _fetched.Remove(server);
         }
@@ -201,6 +218,7 @@ public sealed partial class AutopilotDriver
         _outstanding.Clear();
         _fetched.Clear();
         _departed.Clear();
+        _stalls.Clear();
         _askFrom = [];
         _roundOpen = false;
         _unanswered = 0;

@@ -31,6 +31,7 @@ public sealed partial class AutopilotDriver
         ArgumentNullException.ThrowIfNull(promoter);
         _stateInterval = stateInterval;
         _reconcileInterval = reconcileInterval;
+        _stalls = new(stateInterval);
         _promoter = promoter;
         _round = roundsBefore;
         _told = _toldByReconcile;
@@ -121,7 +122,7 @@ public sealed partial class AutopilotDriver
         _wake = MonoTime.Never;
         if (_roundOpen && (_unanswered == 0 || now >= _roundDeadline) && !AskAgain(now))
         {
-            EndRound(view);
+            EndRound(view, now);
         }
 
         if (!_roundOpen && now >= _nextRound)

@@ -51,7 +51,12 @@ public static partial class AutopilotEngine
 
         // Computed so that it cannot overflow. The original adds instead, and wraps near 2^64.
         ulong behind = stats.LastIndex >= leaderIndex ? 0 : leaderIndex - stats.LastIndex;
-        return behind > config.MaxTrailingLogs ? HealthVerdict.TooFarBehind : HealthVerdict.Healthy;
+        if (behind > config.MaxTrailingLogs)
+        {
+            return HealthVerdict.TooFarBehind;
+        }
+
+        return stats.StalledFor > Duration.Zero ? HealthVerdict.Stalled : HealthVerdict.Healthy;
     }
 
     /// <summary>Whether a server is healthy; see <see cref="Judge"/>.</summary>
@@ -88,6 +93,8 @@ public static partial class AutopilotEngine
             HealthVerdict.LastContactTooOld => $"last contact {stats.LastContact.RoundedAgainst(config.LastContactThreshold)} "
                 + $"ago, more than LastContactThreshold {config.LastContactThreshold}",
             HealthVerdict.OtherTerm => $"its last log term is {stats.LastTerm}, but the leader's is {term}",
+            HealthVerdict.Stalled => $"its last log index has stayed at {stats.LastIndex} for {stats.StalledFor.Rounded()}, "
+                + "although later entries are committed",
             _ => string.Create(
                 CultureInfo.InvariantCulture,
                 $"{index - stats.LastIndex} entries behind, more than MaxTrailingLogs {config.MaxTrailingLogs}"),

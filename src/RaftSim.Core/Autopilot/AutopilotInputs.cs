@@ -36,6 +36,12 @@ public sealed record AutopilotInputs
     /// <summary>The last term of the local log.</summary>
     public required Term LastTerm { get; init; }
 
+    /// <summary>The commit index of the local log. Default: 0, with which no server is stalled.</summary>
+    internal LogIndex Commit { get; init; }
+
+    /// <summary>How long a server may lack committed entries without a change of its last log index.</summary>
+    internal Duration StallTimeout { get; init; }
+
     /// <summary>Whether the state of the local server was found to differ.</summary>
     internal Divergence Divergence { get; init; }
 

@@ -119,6 +119,9 @@ public readonly record struct ServerStats(Duration LastContact, Term LastTerm, L
 {
     /// <summary>Whether its state was found to differ. The server keeps the finding, so that it outlasts the leader.</summary>
     internal Divergence Divergence { get; init; }
+
+    /// <summary>For how long it has been stalled; zero if it is not. The leader adds this, and never sends it.</summary>
+    internal Duration StalledFor { get; init; }
 }
 
 /// <summary>A server's health.</summary>

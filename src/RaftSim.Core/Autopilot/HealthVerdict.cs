@@ -30,4 +30,7 @@ public enum HealthVerdict : byte
 
     /// <summary>Its state is not that of a majority of the voters. This rule comes right after <see cref="NotAlive"/>.</summary>
     StateDiffers,
+
+    /// <summary>Its last log index has stayed the same for too long, although the leader has committed later entries.</summary>
+    Stalled,
 }

@@ -204,8 +204,11 @@ internal sealed class WorldCheckers(SimWorld world)
     {
         MonoTime now = server.TimeAt(world.Timeline.Now);
         WallTime wall = server.WallClockOrigin + new Duration(now.Nanos);
-        return new ServerSight(
-            now, wall, server.Incarnation, server.Options.FailureTimeout, server.Node?.AutopilotState);
+        return new ServerSight(now, wall, server.Incarnation, server.Options.FailureTimeout, server.Node?.AutopilotState)
+        {
+            RequestTimeout = server.Options.RequestTimeout,
+            StateInterval = server.Options.AutopilotStateInterval,
+        };
     }
 
     private MonoTime ClockOf(int server) => world.At(server).TimeAt(world.Timeline.Now);

@@ -33,6 +33,8 @@ internal sealed class DriverBench
 
     public LogIndex LastIndex { get; set; } = new(1_000);
 
+    public LogIndex Commit { get; set; }
+
     public MonoTime Now { get; private set; } = new(5_000_000_000);
 
     public WallTime Wall => Origin + new Duration(Now.Nanos);
@@ -80,6 +82,8 @@ internal sealed class DriverBench
         IsLeader = true,
         LastIndex = LastIndex,
         LastTerm = new(3),
+        Commit = Commit,
+        StallTimeout = Duration.Seconds(15),
         ReconciliationEnabled = ReconciliationEnabled,
     };
 

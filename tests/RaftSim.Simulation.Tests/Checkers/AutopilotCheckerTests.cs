@@ -174,6 +174,8 @@ public sealed class AutopilotCheckerTests
         Wrong(With(good, one => one with { Stats = one.Stats with { LastIndex = new(1) } }));
         Wrong(With(good, one => one with { Stats = one.Stats with { LastContact = Duration.Milliseconds(7) } }));
         Wrong(With(good, one => one with { State = RaftState.Voter }));
+        AutopilotState stalled = With(good, one => one with { Stats = one.Stats with { StalledFor = Timeout } });
+        Wrong(With(stalled, one => one with { Health = new(false, new(_now.Nanos)) }) with { Healthy = false });
         Wrong(With(good, one => one with { Server = one.Server with { NodeStatus = NodeStatus.Failed } }));
         Wrong(With(good, one => one with { Server = one.Server with { Address = new("elsewhere:1") } }));
         Compute(good);

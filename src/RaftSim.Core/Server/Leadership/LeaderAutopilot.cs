@@ -34,12 +34,34 @@ internal sealed class LeaderAutopilot(
     /// </summary>
     public bool IsPassive => IsHeld || Divergence.IsFound || State?.Find(self.Id) is { Stats.Divergence.IsFound: true };
 
+    /// <summary>Describes each setting that is switched on, but has no effect without non-voters.</summary>
+    public IReadOnlyList<string> IgnoredSettings
+    {
+        get
+        {
+            const string NoEffect = "has no effect until every server supports non-voters: upgrade, start or remove the others";
+            List<string> ignored = [];
+            if (!self.HasNonVoters && state.Autopilot is { } settings)
+            {
+                ignored.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
+                ignored.AddRange(settings.EnableCustomUpgrades ? [$"{nameof(settings.EnableCustomUpgrades)} {NoEffect}"] : []);
+            }
+
+            return ignored;
+        }
+    }
+
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
-    // Switches off the settings that need servers without a vote, if the engine does not support such servers.
+    // Switches off the settings that need non-voters, until every server supports them.
     private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
         : state.Autopilot;
+
+    // An entry may take as long as a request, and then the server has as long as a silent one. The default of 15 s is enough for
+    // the largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
+    private Duration StallTimeout =>
+        new((long)Int128.Min((Int128)self.Options.RequestTimeout.Nanos + self.Options.FailureTimeout.Nanos, long.MaxValue));
 
     /// <summary>Stops autopilot and forgets its history, because the term has ended.</summary>
     public void Stop()
@@ -62,6 +84,7 @@ internal sealed class LeaderAutopilot(
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
+        inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout };
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
 
@@ -125,13 +148,7 @@ internal sealed class LeaderAutopilot(
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
         problems.AddRange(Divergence.IsFound ? ["autopilot changes nothing while the leader's own state differs"] : []);
-        if (!self.HasNonVoters && state.Autopilot is { } settings)
-        {
-            const string NoEffect = "has no effect: the engine does not support non-voters";
-            problems.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
-            problems.AddRange(settings.EnableCustomUpgrades ? [$"{nameof(settings.EnableCustomUpgrades)} {NoEffect}"] : []);
-        }
-
+        problems.AddRange(IgnoredSettings);
         return string.Join("; ", problems);
     }
 }

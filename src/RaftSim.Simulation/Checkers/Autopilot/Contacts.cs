@@ -11,7 +11,14 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="FailureTimeout">How long another server may be silent before this one treats it as failed.</param>
 /// <param name="State">The latest state of the server's autopilot.</param>
 internal readonly record struct ServerSight(
-    MonoTime Now, WallTime Wall, int Incarnation, Duration FailureTimeout, AutopilotState? State);
+    MonoTime Now, WallTime Wall, int Incarnation, Duration FailureTimeout, AutopilotState? State)
+{
+    /// <summary>How long a request may wait on this server.</summary>
+    public Duration RequestTimeout { get; init; }
+
+    /// <summary>The time between two states of the server's autopilot.</summary>
+    public Duration StateInterval { get; init; }
+}
 
 /// <summary>
 /// Records when servers have answered each other, by the messages that the world delivered, and since when leaders

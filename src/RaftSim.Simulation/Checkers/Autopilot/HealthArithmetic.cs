@@ -50,6 +50,7 @@ internal static class HealthArithmetic
             && leader.LastTerm > Term.Zero
             && one.Server.NodeStatus == NodeStatus.Alive
             && stats.Divergence.At == LogIndex.Zero
+            && stats.StalledFor == Duration.Zero
             && stats.LastContact >= Duration.Zero
             && stats.LastContact <= config.LastContactThreshold
             && stats.LastTerm == leader.LastTerm

@@ -216,7 +216,12 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
         HasJudged = true;
         Require(server, state, status, log);
-        run!.Note(state, status.Configuration, contacts.Look(server).Now);
+        if (run!.Stalls.Check(state, run.Remembered, status.Commit, contacts.Look(server)) is { } wrong)
+        {
+            throw Wrong(server, wrong);
+        }
+
+        run.Note(state, status.Configuration, contacts.Look(server).Now);
         Hold(run, state);
         if (settings.AsOf(status.Commit) is { } config && ReferenceEquals(config, settings.AsOf(_leading[server]!.Status.Commit)))
         {
@@ -247,7 +252,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
         foreach (AutopilotServerState one in state.Servers)
         {
-            ServerStats stats = one.Stats with { Divergence = default };
+            ServerStats stats = one.Stats with { Divergence = default, StalledFor = default };
             bool isTrue = one.Server.Id == status.Self
                 ? stats.LastContact == Duration.Zero && stats.LastIndex <= log.LastIndex
                     && log.TermAt(stats.LastIndex) == stats.LastTerm
@@ -381,6 +386,8 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         public AutopilotState State { get; private set; } = new();
 
         public Held Held { get; set; } = new();
+
+        public StallEvidence Stalls { get; } = new();
 
         public SortedDictionary<ServerId, MonoTime> HealthySince { get; } = [];
 

@@ -1,0 +1,55 @@
+namespace RaftSim.Autopilot;
+
+/// <summary>Finds the servers whose last log index stays the same although the leader has committed later entries.</summary>
+/// <remarks>
+/// The invariant at risk: a server that receives the log is healthy. A false alarm lowers the failure tolerance, delays a
+/// promotion, and may move the vote of a zone. So only committed entries count, which a majority has, and only new reports to
+/// this leader. Raft's safety does not depend on health, and no server is removed for being unhealthy.
+/// </remarks>
+/// <param name="stateInterval">The time between two rounds of stats.</param>
+internal sealed class StallDetector(Duration stateInterval)
+{
+    private readonly SortedDictionary<ServerId, Wait> _waits = [];
+
+    /// <summary>Records a new report, and returns the value of <see cref="ServerStats.StalledFor"/>.</summary>
+    /// <param name="server">The server that reported.</param>
+    /// <param name="index">Its last log index.</param>
+    /// <param name="round">The round of the report.</param>
+    /// <param name="timeout">The shortest wait that is a stall.</param>
+    public Duration Observe(ServerId server, LogIndex index, Round round, Duration timeout)
+    {
+        if (index >= round.Commit)
+        {
+            _waits.Remove(server);
+            return Duration.Zero;
+        }
+
+        // The report was made at some time within its round. So a wait is certain only from the end of its first round to the
+        // beginning of the latest.
+        if (!_waits.TryGetValue(server, out Wait wait) || wait.Index != index)
+        {
+            _waits[server] = new(index, round.Ended, Duration.Zero);
+            return Duration.Zero;
+        }
+
+        // A longer gap means that the leader was paused or the server was away. Neither could replicate in that time.
+        Duration gap = round.Began - wait.CountedUntil;
+        Duration length = wait.Length + (gap < stateInterval ? gap : stateInterval);
+        _waits[server] = new(index, round.Began, length);
+        return length >= timeout ? length : Duration.Zero;
+    }
+
+    /// <summary>Forgets a server that has left the configuration.</summary>
+    public void Forget(ServerId server) => _waits.Remove(server);
+
+    /// <summary>Forgets all servers.</summary>
+    public void Clear() => _waits.Clear();
+
+    /// <summary>A round of stats.</summary>
+    /// <param name="Began">When the servers were asked.</param>
+    /// <param name="Ended">When the state was computed.</param>
+    /// <param name="Commit">The leader's commit index when the servers were asked.</param>
+    internal readonly record struct Round(MonoTime Began, MonoTime Ended, LogIndex Commit);
+
+    private readonly record struct Wait(LogIndex Index, MonoTime CountedUntil, Duration Length);
+}

@@ -1,0 +1,86 @@
+using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.Faults;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests the health of a real follower that reports its stats, but receives no entries.</summary>
+public sealed class StalledFollowerTests
+{
+    private const int Servers = 3;
+
+    private readonly FaultyNetwork _network = new(Servers);
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_follower_that_receives_no_entries_is_unhealthy_until_they_arrive(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            Servers, folder.Path, stateMachine: _ => new SumMachine(), configure: Configure, engine: engine);
+
+        // After an election, the follower is unhealthy because of its last log term. The next leader is then tested.
+        (ServerId follower, ServerExplanation? why) = await Quick.RetryAsync(() => StallAsync(cluster), one => one.Why is null);
+
+        Assert.NotNull(why);
+        Assert.Equal(follower, why.Id);
+        Assert.False(why.Health.Healthy);
+        await Quick.SettledAsync(cluster);
+    }
+
+    // Keeps entries from a follower until a server is reported as stalled, or the term changes.
+    private async Task<(ServerId Follower, ServerExplanation? Why)> StallAsync(LocalCluster cluster)
+    {
+        Term term = cluster.Servers.Max(server => server.Status.Term);
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        for (int from = 0; from < Servers; from++)
+        {
+            _network[from, NumberOf(others[0].Address)].Refuse();
+        }
+
+        await Quick.AddAsync(leader, 1);
+        ServerExplanation? why = null;
+        await Quick.UntilAsync(cluster, async () =>
+        {
+            ServerReply reply = await leader.RequestAsync(new GetAutopilotExplanationRequest());
+            why = (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(
+                server => server.HealthReason.EndsWith("although later entries are committed", StringComparison.Ordinal));
+            return why is not null || leader.Status.Term != term ? reply : null;
+        });
+        _network.Heal();
+        return (others[0].Status.Id, why);
+    }
+
+    private void Configure(RaftServerOptions options)
+    {
+        Quick.KeepDeadServers(options);
+        options.RequestTimeout = Duration.Seconds(2);
+
+        // DotNext's heartbeats share the streams of its entries, so the last contact must not decide.
+        options.InitialAutopilot = options.InitialAutopilot with { LastContactThreshold = Duration.Seconds(3_600) };
+        _network.Attach(options);
+        Func<Action<Envelope>, ITransport> connect = options.Transport!;
+        int from = NumberOf(options.Address);
+        options.Transport = received =>
+            new BulkFilter((IStreamTransport)connect(received), to => _network[from, NumberOf(to)].Refuses);
+    }
+
+    private static int NumberOf(ServerAddress address) =>
+        Enumerable.Range(0, Servers).Single(server => FaultyNetwork.AddressOf(server) == address);
+
+    // Drops the bulk lane, which carries the entries of the built-in engine, where a link refuses the streams of DotNext.
+    private sealed class BulkFilter(IStreamTransport inner, Func<ServerAddress, bool> isBlocked)
+        : IStreamTransport, IAsyncDisposable
+    {
+        public bool TrySend(in Envelope envelope) =>
+            (envelope.Lane == Lane.Bulk && isBlocked(envelope.ToAddress)) || inner.TrySend(envelope);
+
+        public void TakeStreams(Action<Stream>? opened) => inner.TakeStreams(opened);
+
+        public Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default) =>
+            inner.OpenStreamAsync(address, cancellationToken);
+
+        public ValueTask DisposeAsync() => ((IAsyncDisposable)inner).DisposeAsync();
+    }
+}
