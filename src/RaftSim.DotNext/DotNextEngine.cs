@@ -1,4 +1,4 @@
-using RaftSim.Autopilot;
+using Microsoft.Extensions.Logging;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -6,8 +6,8 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Runs servers on the Raft implementation of DotNext.Net.Cluster. There every server has a vote, so there are no
-/// zones, read replicas or upgrade migration. It also has no read leases. docs/OPERATIONS.md compares the engines.
+/// Runs servers on the Raft implementation of DotNext.Net.Cluster. It has no read leases. docs/OPERATIONS.md compares the
+/// engines.
 /// </summary>
 public sealed class DotNextEngine : IRaftEngine
 {
@@ -16,22 +16,19 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public string Name => "dotnext";
 
-    /// <summary>Called with the log of a server before the server takes part; for tests.</summary>
-    internal Action<GatedLog> LogOpened { get; init; } = static _ => { };
+    /// <summary>Called with the node of a server before the server takes part; for tests.</summary>
+    internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
+
+    /// <summary>The protocol level that servers announce. Tests lower it to stand for an earlier release.</summary>
+    internal ulong ProtocolLevel { get; init; } = PeerHeartbeat.NonVoterLevel;
 
     /// <inheritdoc/>
     public IReadOnlyList<string> Problems(RaftServerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         List<string> problems = [];
-        AutopilotConfig autopilot = options.InitialAutopilot ?? AutopilotConfig.Default;
         Check(options.ReadLease, nameof(options.ReadLease), "read leases");
         Check(options.ClockDriftPpmMax != _defaults.ClockDriftPpmMax, nameof(options.ClockDriftPpmMax), "read leases");
-        Check(autopilot.EnableRedundancyZones, nameof(autopilot.EnableRedundancyZones), "redundancy zones");
-        Check(autopilot.EnableCustomUpgrades, nameof(autopilot.EnableCustomUpgrades), "upgrade migration");
-        Check(options.Meta.ContainsKey(ServerTraits.NonVoterTag), $"Meta:{ServerTraits.NonVoterTag}", "read replicas");
-        Check(options.Meta.ContainsKey(ServerTraits.ZoneTag), $"Meta:{ServerTraits.ZoneTag}", "redundancy zones");
-        Check(options.Meta.ContainsKey(ServerTraits.VersionTag), $"Meta:{ServerTraits.VersionTag}", "upgrade migration");
         return problems;
 
         void Check(bool isSet, string setting, string feature)
@@ -45,6 +42,23 @@ public sealed class DotNextEngine : IRaftEngine
 
     /// <inheritdoc/>
     public IOpenEngine Open(EngineServices services) => new OpenDotNextEngine(services, this);
+
+    /// <summary>Warns of settings that were changed but mean nothing to DotNext. Earlier releases accepted them.</summary>
+    internal static void WarnOfIgnoredSettings(ServerOptions options, EngineServices services)
+    {
+        ILogger logger = EngineLog.LoggerOf(services);
+        if (options.InflightAppendsMax != _defaults.InflightAppendsMax)
+        {
+            EngineLog.IgnoredSetting(
+                logger, services.Name, nameof(options.InflightAppendsMax), "it sends one message to a follower at a time");
+        }
+
+        if (options.TrailingBytes != _defaults.TrailingBytes)
+        {
+            EngineLog.IgnoredSetting(
+                logger, services.Name, nameof(options.TrailingBytes), "only TrailingEntries limits the log before a snapshot");
+        }
+    }
 }
 
 /// <summary>The engine of one server.</summary>
@@ -53,10 +67,18 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
     private DotNextConsensus? _consensus;
 
     /// <inheritdoc/>
-    public bool HasNonVoters => false;
+    public bool HasNonVoters => _consensus?.HasNonVoters ?? true;
 
     /// <inheritdoc/>
-    public IConsensus Start(ConsensusStart start) => _consensus = new DotNextConsensus(start, services, engine);
+    public IConsensus Start(ConsensusStart start)
+    {
+        if (_consensus is null)
+        {
+            DotNextEngine.WarnOfIgnoredSettings(start.Options, services);
+        }
+
+        return _consensus = new DotNextConsensus(start, services, engine);
+    }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _consensus?.DisposeAsync() ?? ValueTask.CompletedTask;

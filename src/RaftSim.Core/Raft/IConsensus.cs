@@ -55,6 +55,15 @@ public interface IConsensus
     /// <summary>Whether committed entries wait to be handed out, until earlier ones are applied.</summary>
     internal bool IsHoldingCommitted => false;
 
+    /// <summary>Whether a leader can append commands now. While it cannot, the server queues them in their order.</summary>
+    internal bool HasRoom => true;
+
+    /// <summary>
+    /// On the leader of an engine with its own list of voters: a change of a vote that an earlier leader has committed in that
+    /// list, but not in <see cref="Configuration"/>. The server must propose it before other changes are accepted.
+    /// </summary>
+    internal ConfigurationChange? UnrecordedChange => null;
+
     /// <summary>The target of the leadership transfer in progress; none if there is no transfer.</summary>
     ServerId TransferTarget { get; }
 

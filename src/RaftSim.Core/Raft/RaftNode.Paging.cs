@@ -14,6 +14,9 @@ public sealed partial class RaftNode
     /// <summary>Whether this server's disk has kept up, so that more commands may be proposed within the budget.</summary>
     internal bool HasRoom => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
 
+    /// <inheritdoc/>
+    bool IConsensus.HasRoom => HasRoom;
+
     /// <summary>Whether this server leads, and has handed out an entry of its term.</summary>
     internal bool HasHandedOutThisTerm => _role == RaftRole.Leader && _handedOut >= _termStart;
 

@@ -7,9 +7,9 @@ namespace RaftSim.Server;
 public interface IConsensusEngine
 {
     /// <summary>
-    /// Whether the engine supports servers without a vote. If not, a new server votes as soon as it is added, so it is
-    /// added only after it has been stable. Autopilot then treats zones and upgrade migration as switched off, and the
-    /// engine must reject read replicas.
+    /// Whether the engine supports servers without a vote, on every server of the cluster. Only a leader asks, and the answer
+    /// may change. While it is false, a new server may get a vote as soon as it is added. So it is added only after it has been
+    /// stable, read replicas are not admitted, and autopilot treats zones and upgrade migration as switched off.
     /// </summary>
     bool HasNonVoters { get; }
 

@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
@@ -6,67 +7,164 @@ namespace RaftSim.DotNext;
 /// Everything that a leader knows and does in one term. It is dropped with the leadership, so nothing of it can affect a
 /// later term. Only the server's loop uses it.
 /// </summary>
+/// <param name="node">The node.</param>
+/// <param name="committed">The committed configuration.</param>
 /// <param name="term">The term.</param>
-internal sealed class Leadership(Term term)
+/// <param name="start">The identity and the settings of this server.</param>
+internal sealed class Leadership(DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start)
 {
-    private static readonly Duration _changeRetry = Duration.Milliseconds(200);
+    private readonly ServerOptions _options = start.Options;
 
-    private readonly List<ulong> _reads = [];
+    // The data folders of the servers that have responded to a heartbeat, which proves that their nodes run.
+    private readonly HashSet<DiskId> _responded = [];
 
-    // The latest change of DotNext's members, which says whether it has succeeded, and the time at which it began.
-    private Task<bool> _change = Task.FromResult(true);
-    private MonoTime _changedAt;
-
-    // The round that confirms the first reads, and their number. Reads that arrive during a round need the next one.
-    private Task<bool>? _round;
-    private int _roundReads;
+    // The target of a transfer, the time at which it is given up, and whether the other servers were asked to stand by.
+    private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
 
     /// <summary>The term.</summary>
-    public Term Term { get; } = term;
+    public Term Term => term;
 
     /// <summary>Whether the server has been handed an entry of this term, and so all earlier ones.</summary>
     public bool HasCommitted { get; set; }
 
-    /// <summary>The configuration that the server has asked for, until it is committed.</summary>
-    public (LogIndex Index, Configuration Configuration)? Latest { get; set; }
+    /// <summary>The reads.</summary>
+    public PendingReads Reads { get; } = new(() => node.ConfirmReadAsync(term));
 
-    /// <summary>The index of the last configuration that was appended, by the server or by the engine.</summary>
-    public LogIndex Appended { get; set; }
+    /// <summary>The changes of the configuration.</summary>
+    public MembershipChanges Membership { get; } = new(node, committed, term, start.Options);
 
-    /// <summary>The data folders of the servers that have answered a call, which proves that their nodes run.</summary>
-    public HashSet<DiskId> Answered { get; } = [];
+    /// <summary>The latest configuration, committed or not.</summary>
+    public Configuration Configuration => Membership.Proposed?.Configuration ?? committed.Current.Configuration;
 
-    /// <summary>The target of a transfer, and the time at which the transfer is given up.</summary>
-    public (ServerId Target, MonoTime Until) Transfer { get; set; }
+    /// <summary>Returns the target of the transfer in progress; none if there is none.</summary>
+    public ServerId TransferTargetAt(MonoTime now) => now < _transfer.Until ? _transfer.Target : default;
 
-    /// <summary>Whether the target of the transfer has the whole log, and the others were asked to stand by.</summary>
-    public bool HasYielded { get; set; }
+    /// <summary>Records that a server has responded to a heartbeat.</summary>
+    public void NoteResponse(DiskId from) => _responded.Add(from);
 
-    /// <summary>Whether the next change of DotNext's members may begin. One that has failed is not repeated at once.</summary>
-    public bool MayChange(MonoTime now) => _change.IsCompleted && (_change.Result || now - _changedAt >= _changeRetry);
-
-    /// <summary>Records a change of DotNext's members that has just begun.</summary>
-    public void Begin(Task<bool> change, MonoTime now) => (_change, _changedAt) = (change, now);
-
-    /// <summary>Adds a read to those that wait for a confirmation.</summary>
-    public void AddRead(ulong context) => _reads.Add(context);
-
-    /// <summary>
-    /// Returns the reads that have been confirmed, and begins a round for the others. The reads of a round that has failed
-    /// are part of the next one.
-    /// </summary>
-    /// <param name="confirm">Begins a round in a term. Its result says whether it has succeeded.</param>
-    public ulong[] TakeReads(Func<Term, Task<bool>> confirm)
+    /// <summary>Appends commands, unless too many wait to be committed or applied.</summary>
+    public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
     {
-        if (_round is { IsCompleted: false })
+        if (Membership.IsChangingMembers)
         {
-            return [];
+            return new(ProposeResult.ChangePending, default, term, default);
         }
 
-        ulong[] confirmed = _round is { Result: true } ? [.. _reads.Take(_roundReads)] : [];
-        _reads.RemoveRange(0, confirmed.Length);
-        _roundReads = _reads.Count;
-        _round = _roundReads > 0 ? confirm(Term) : null;
-        return confirmed;
+        // The server never applies DotNext's own entries.
+        long settled = applied >= node.Entries.HandOver.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
+        if (node.Log.LastEntryIndex - settled + batch.Length > _options.UncommittedEntriesMax && !batch[0].Unblocks)
+        {
+            return new(ProposeResult.Busy, default, term, start.Id);
+        }
+
+        LogIndex first = default;
+        foreach (ref readonly Proposal proposal in batch)
+        {
+            LogIndex index = node.Append(EntryKind.Command, proposal.Payload, term);
+            if (index == LogIndex.Zero)
+            {
+                return new(ProposeResult.NotLeader, default, term, start.Id);
+            }
+
+            first = first == LogIndex.Zero ? index : first;
+        }
+
+        return new(ProposeResult.Accepted, first, term, default);
+    }
+
+    /// <inheritdoc cref="IConsensus.TransferLeadership"/>
+    public ProposeOutcome BeginTransfer(ServerId? target, MonoTime now)
+    {
+        if (TransferTargetAt(now) is { IsNone: false } present)
+        {
+            return new(ProposeResult.TransferInProgress, default, term, present);
+        }
+
+        ServerId to = target ?? FindSuccessor(now);
+        ProposeResult result = to switch
+        {
+            { IsNone: true } => ProposeResult.NoSuccessor,
+            _ when !Configuration.Contains(to) => ProposeResult.UnknownServer,
+            _ when to == start.Id => ProposeResult.NoChange,
+            _ when !Configuration.IsVoter(to) => ProposeResult.TargetNonVoter,
+            _ => ProposeResult.Accepted,
+        };
+        _transfer = result == ProposeResult.Accepted ? (to, now + _options.ElectionTimeout, false) : _transfer;
+        return new(result, default, term, to);
+    }
+
+    /// <summary>
+    /// Returns true once in a transfer: when the target has the whole log, because no server with more entries votes for it
+    /// (dissertation §3.10).
+    /// </summary>
+    public bool TryYield(MonoTime now)
+    {
+        if (_transfer.HasYielded || Membership.IsChangingMembers
+            || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
+            || !(ContactOfMember(target)?.Match >= node.Log.LastEntryIndex))
+        {
+            return false;
+        }
+
+        _transfer = (target.Id, now + (_options.ElectionTimeout * 2), true);
+        return true;
+    }
+
+    /// <summary>Makes the engine's own changes of the membership, and replicates to the servers without a vote.</summary>
+    public void Reconcile(bool hasNonVoters, MonoTime now)
+    {
+        // Before an entry of its term, the leader may not have seen the latest configuration.
+        if (!HasCommitted)
+        {
+            return;
+        }
+
+        if (TransferTargetAt(now).IsNone && !Membership.Reconcile(hasNonVoters))
+        {
+            BeginTransfer(null, now);
+        }
+
+        IReadOnlyList<string> members = node.MemberNames;
+        node.ReplicateTo(term, committed.Current.Servers
+            .Where(one => !members.Contains(one.Name, StringComparer.Ordinal) && _responded.Contains(one.Server.Disk))
+            .Select(static one => (one.Name, one.Server.Disk)));
+    }
+
+    /// <inheritdoc cref="IConsensus.GetProgress"/>
+    public IReadOnlyList<ProgressStatus> GetProgress()
+    {
+        List<ProgressStatus> all = [];
+        foreach (ConfiguredServer server in Configuration.Servers)
+        {
+            if (NameOfOther(server) is { } name && node.ContactOf(name) is { } contact)
+            {
+                LogIndex match = new((ulong)contact.Match);
+                all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, contact.AnsweredAt));
+            }
+        }
+
+        return all;
+    }
+
+    private string? NameOfOther(in ConfiguredServer server) =>
+        server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
+
+    private MemberContact? ContactOfMember(in ConfiguredServer server) =>
+        NameOfOther(server) is { } name && node.Members.List.Contains(name) ? node.ContactOf(name) : null;
+
+    // Returns the voter with the longest log among those that respond.
+    private ServerId FindSuccessor(MonoTime now)
+    {
+        (ServerId Id, long Match) best = (default, -1);
+        foreach (ConfiguredServer server in Configuration.Servers)
+        {
+            if (server.Suffrage == Suffrage.Voter && ContactOfMember(server) is { AnsweredAt: { } answered } contact
+                && now - answered <= _options.ElectionTimeout && contact.Match > best.Match)
+            {
+                best = (server.Id, contact.Match);
+            }
+        }
+
+        return best.Id;
     }
 }

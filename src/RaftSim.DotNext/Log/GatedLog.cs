@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -17,8 +16,6 @@ namespace RaftSim.DotNext;
 /// </remarks>
 internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
-    private const string OfState = "DotNext.Net.Cluster.Consensus.Raft.IPersistentState.";
-
     // Held during each change of the log's end, so that checking the term and writing the entry are one step.
     private readonly SemaphoreSlim _appending = new(1, 1);
 
@@ -52,6 +49,12 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     /// <summary>Called whenever the leader has written to this server.</summary>
     public Action HeardLeader { get; set; } = static () => { };
+
+    /// <summary>The size of a message to a follower.</summary>
+    public AppendLimits Limits { get; init; } = AppendLimits.None;
+
+    /// <summary>Called when a member has confirmed a part of what it lacks, so that the rest need not wait.</summary>
+    public Action MemberLags { get; init; } = static () => { };
 
     /// <summary>The guards that are off. Tests turn them off to show what each one prevents.</summary>
     public LogGuards Disabled
@@ -88,6 +91,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         Volatile.Write(ref _ledTerm, term);
     }
 
+    /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were dropped.</summary>
+    public ValueTask<Result<ReplicationStatus>> SendAsync(SentEntries message, long from, long to, CancellationToken token)
+    {
+        _entries.Offer(from);
+        return message.SendAsync(this, from, to, token);
+    }
+
     /// <summary>Waits until the committed entries have been applied. <see cref="LogFolder"/> has checked them.</summary>
     public override Task InitializeAsync(CancellationToken token = default) =>
         WaitForApplyAsync(LastCommittedEntryIndex, token).AsTask();
@@ -103,20 +113,20 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     // A term and a vote must be durable before another server learns of them.
     async ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token)
     {
-        long term = await IncrementTermOfBase(this, member, token).ConfigureAwait(false);
+        long term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
         _folder.EmptyDriveCache();
         return term;
     }
 
     async ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
     {
-        await UpdateTermOfBase(this, term, resetLastVote, token).ConfigureAwait(false);
+        await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
         _folder.EmptyDriveCache();
     }
 
     async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
     {
-        await UpdateVoteOfBase(this, member, token).ConfigureAwait(false);
+        await PrivateLogMethods.UpdateVotedFor(this, member, token).ConfigureAwait(false);
         _folder.EmptyDriveCache();
     }
 
@@ -247,10 +257,20 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return ReadAsync(reader, startIndex, endIndex, token);
         }
 
-        _entries.Offer(startIndex);
-        SentEntries sent = new(sender, LedTerm);
+        SentEntries sent = new(sender, LedTerm, Limits);
         _sent.Value = sent;
-        return ReadAsync((ILogEntryConsumer<IRaftLogEntry, TResult>)(object)sent, startIndex, endIndex, token);
+        return SendToMemberAsync();
+
+        async ValueTask<TResult> SendToMemberAsync()
+        {
+            Result<ReplicationStatus> response = await SendAsync(sent, startIndex, endIndex, token).ConfigureAwait(false);
+            if (sent is { IsPartial: true, Confirmed: > 0 })
+            {
+                MemberLags();
+            }
+
+            return (TResult)(object)response;
+        }
     }
 
     private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> news, bool skipCommitted, CancellationToken token)
@@ -344,16 +364,6 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             _durable = Math.Min(_durable, from - 1);
         }
     }
-
-    // The base class implements these explicitly, so C# has no way to call them.
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.IncrementTermAsync))]
-    private static extern ValueTask<long> IncrementTermOfBase(WriteAheadLog log, ClusterMemberId member, CancellationToken token);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.UpdateTermAsync))]
-    private static extern ValueTask UpdateTermOfBase(WriteAheadLog log, long term, bool resetLastVote, CancellationToken token);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = OfState + nameof(IPersistentState.UpdateVotedForAsync))]
-    private static extern ValueTask UpdateVoteOfBase(WriteAheadLog log, ClusterMemberId member, CancellationToken token);
 }
 
 /// <summary>The guards of a <see cref="GatedLog"/>.</summary>
@@ -374,4 +384,7 @@ internal enum LogGuards
 
     /// <summary>A snapshot moves the end of the log only while nothing is being flushed.</summary>
     Gap = 8,
+
+    /// <summary>A server without a vote gets only committed entries.</summary>
+    CommittedOnly = 16,
 }

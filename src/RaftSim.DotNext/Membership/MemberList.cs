@@ -40,6 +40,9 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     /// <inheritdoc/>
     public IReadOnlySet<EndPoint> Members => _members;
 
+    /// <summary>The names of the members.</summary>
+    public IEnumerable<string> Names => _members.Select(NameOf);
+
     /// <summary>The encoded list.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }
 
@@ -86,8 +89,14 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
         }
     }
 
+    /// <summary>Whether this is a member.</summary>
+    public bool Contains(string name) => _members.Contains(EndPointOf(name));
+
+    /// <summary>Whether exactly these are the members.</summary>
+    public bool HasExactly(IEnumerable<string> names) => _members.SetEquals(names.Select(EndPointOf));
+
     /// <summary>Whether this is the only member.</summary>
-    public bool IsOnly(string name) => _members.Count == 1 && _members.Contains(EndPointOf(name));
+    public bool IsOnly(string name) => _members.Count == 1 && Contains(name);
 
     /// <inheritdoc/>
     public IClusterConfiguration<EndPoint> Add(EndPoint address) => With(_members.Add(address));

@@ -14,15 +14,20 @@ internal sealed class NamedConfiguration
     // out while each name is the address.
     private static readonly uint _namesTag = WireFormat.MakeTag(1_000, WireFormat.WireType.LengthDelimited);
 
-    private NamedConfiguration(Configuration configuration, IReadOnlyList<string> names, ReadOnlyMemory<byte> payload)
+    // Also reserved for engines. It is left out if it is false. Earlier releases skip it, and drop it with their next change.
+    private static readonly uint _nonVotersTag = WireFormat.MakeTag(1_001, WireFormat.WireType.Varint);
+
+    private NamedConfiguration(
+        Configuration configuration, IReadOnlyList<string> names, bool hasNonVoters, ReadOnlyMemory<byte> payload)
     {
+        HasNonVoters = hasNonVoters;
         Configuration = configuration;
         Servers = [.. names.Zip(configuration.Servers.ToArray())];
         Payload = payload;
     }
 
     /// <summary>The configuration without servers.</summary>
-    public static NamedConfiguration Empty { get; } = Encode(Configuration.Empty, []);
+    public static NamedConfiguration Empty { get; } = Encode(Configuration.Empty, [], hasNonVoters: false);
 
     /// <summary>The configuration.</summary>
     public Configuration Configuration { get; }
@@ -33,6 +38,13 @@ internal sealed class NamedConfiguration
     /// <summary>The names.</summary>
     public IEnumerable<string> Names => Servers.Select(static one => one.Name);
 
+    /// <summary>The names of the voters.</summary>
+    public IEnumerable<string> VoterNames =>
+        Servers.Where(static one => one.Server.Suffrage == Suffrage.Voter).Select(static one => one.Name);
+
+    /// <summary>Whether the leader that wrote it knew that all servers support non-voters.</summary>
+    public bool HasNonVoters { get; }
+
     /// <summary>The encoded form, for an entry or a snapshot.</summary>
     public ReadOnlyMemory<byte> Payload { get; }
 
@@ -42,6 +54,7 @@ internal sealed class NamedConfiguration
         byte[] bytes = payload.ToArray();
         Configuration configuration = WireCodec.Configurations.Decode(bytes);
         List<string> names = [];
+        bool hasNonVoters = false;
 
         // The first byte is the version of the format.
         using CodedInputStream fields = new(bytes, 1, bytes.Length - 1);
@@ -51,13 +64,18 @@ internal sealed class NamedConfiguration
             {
                 names.Add(fields.ReadString());
             }
+            else if (tag == _nonVotersTag)
+            {
+                hasNonVoters = fields.ReadBool();
+            }
             else
             {
                 fields.SkipLastField();
             }
         }
 
-        return new(configuration, names.Count == configuration.Servers.Length ? names : AddressesOf(configuration), bytes);
+        bool hasNames = names.Count == configuration.Servers.Length;
+        return new(configuration, hasNames ? names : AddressesOf(configuration), hasNonVoters, bytes);
     }
 
     /// <summary>Reads a configuration from a message; <see langword="null"/> if it is not valid.</summary>
@@ -74,8 +92,10 @@ internal sealed class NamedConfiguration
     }
 
     /// <summary>Names the servers of the next configuration. Those that stay keep their names.</summary>
-    public NamedConfiguration Next(Configuration changed) => Encode(
-        changed, [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server))]);
+    public NamedConfiguration Next(Configuration changed, bool? hasNonVoters = null) => Encode(
+        changed,
+        [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server))],
+        hasNonVoters ?? HasNonVoters);
 
     /// <summary>Returns the name of the server with a data folder; <see langword="null"/> if it is not listed.</summary>
     public string? NameOf(DiskId disk) => Servers.FirstOrDefault(one => one.Server.Disk == disk).Name;
@@ -87,21 +107,26 @@ internal sealed class NamedConfiguration
     private static string[] AddressesOf(Configuration configuration) =>
         [.. configuration.Servers.ToArray().Select(static server => server.Address.Value)];
 
-    private static NamedConfiguration Encode(Configuration configuration, string[] names)
+    private static NamedConfiguration Encode(Configuration configuration, string[] names, bool hasNonVoters)
     {
         using MemoryStream payload = new();
         payload.Write(WireCodec.Configurations.Encode(configuration).Span);
-        if (!names.SequenceEqual(AddressesOf(configuration), StringComparer.Ordinal))
+        using (CodedOutputStream fields = new(payload, leaveOpen: true))
         {
-            using CodedOutputStream fields = new(payload, leaveOpen: true);
-            foreach (string name in names)
+            foreach (string name in names.SequenceEqual(AddressesOf(configuration), StringComparer.Ordinal) ? [] : names)
             {
                 fields.WriteTag(_namesTag);
                 fields.WriteString(name);
             }
+
+            if (hasNonVoters)
+            {
+                fields.WriteTag(_nonVotersTag);
+                fields.WriteBool(true);
+            }
         }
 
-        return new(configuration, names, payload.ToArray());
+        return new(configuration, names, hasNonVoters, payload.ToArray());
     }
 
     // The address may be the name of a server that has moved away from it.

@@ -2,24 +2,21 @@ using System.Collections.Concurrent;
 using System.Net;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
-using DotNext.Net.Cluster.Consensus.Raft.Membership;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-/// <summary>A node of DotNext's cluster with its log, for one server. Any thread may use it.</summary>
+/// <summary>A node of DotNext's cluster with its log, for one server.</summary>
 internal sealed class DotNextNode : IAsyncDisposable
 {
-    // The number of attempts by DotNext to bring a new member up to date before it gives up.
-    private const int WarmupRounds = 1_000;
-
     private readonly ConcurrentDictionary<EndPoint, MemberContact> _contacts = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly EngineServices _services;
-    private readonly ServerOptions _options;
+    private readonly NodeSettings _settings;
+    private readonly NonVoterReplicators _nonVoters;
     private readonly LogFolder _folder;
-    private RaftCluster? _cluster;
+    private TermAwareCluster? _cluster;
     private Task _starting = Task.CompletedTask;
     private long _heardAt = -1;
     private bool _isStarted;
@@ -36,9 +33,10 @@ internal sealed class DotNextNode : IAsyncDisposable
         EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot, (MemberList List, long Version)? first)
     {
         _services = services;
-        _options = options;
         _folder = new LogFolder(Path.Combine(services.Folder, "log"));
-        Connections = new StreamConnections(services.Transport, disk);
+        Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()));
+        _settings = new NodeSettings(options, Connections, services.Loggers);
+        _nonVoters = new NonVoterReplicators(this, _settings, services);
         Members = new MemberFile(Path.Combine(services.Folder, "members"));
         if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
         {
@@ -54,12 +52,17 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
 
         long skip = (long)Skip.Split(options.SkipCommands)!.Select(static one => one.Index.Value).DefaultIfEmpty().Max();
-        Entries = new CommittedEntries(Members, services.Wake) { HandOver = new(services.Wake) { SkipWanted = skip } };
+        Entries = new CommittedEntries(Members, services.Wake)
+        {
+            HandOver = new(services.Wake) { SkipWanted = skip, BytesMax = options.LogMemoryBytes },
+        };
         Entries.StartFrom(snapshot);
         Log = new GatedLog(_folder, Entries)
         {
             HeardLeader = () => Volatile.Write(ref _heardAt, services.Clock().Nanos),
             Majority = MajorityIndex,
+            Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
+            MemberLags = () => Forget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
         };
         Replay = Attempt(() => Log.InitializeAsync(_stopping.Token));
     }
@@ -78,6 +81,9 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     /// <summary>Ends when <see cref="Entries"/> has received all entries that were known to be committed at the start.</summary>
     public Task<bool> Replay { get; }
+
+    /// <summary>Called when this leader has appended a list of members; for tests.</summary>
+    public Action MembersAppended { get; set; } = static () => { };
 
     /// <summary>The name under which the node runs; <see langword="null"/> before <see cref="Start"/>.</summary>
     public string? Name { get; private set; }
@@ -98,6 +104,14 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>The names of the members that the running node uses, including this server if it is one.</summary>
     public IReadOnlyList<string> MemberNames =>
         [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberList.NameOf(member.EndPoint)) ?? []];
+
+    /// <summary>
+    /// The stored members with their version, if their entry is known to be committed. That of a recovery is stored earlier.
+    /// </summary>
+    public (ReadOnlyMemory<byte> List, long Version)? CommittedMembers =>
+        Members.Current is (var list, > MemberFile.First and var version) && version <= Log.LastCommittedEntryIndex
+            ? (list.Bytes, version)
+            : null;
 
     /// <summary>Whether the node knows a leader that has not been silent for too long.</summary>
     public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
@@ -156,30 +170,36 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Appends an entry to the log of the leader. Returns its index, or 0 when this server does not lead in that term and
     /// nothing was appended.
     /// </summary>
-    public long Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term)
+    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term)
     {
-        if (Volatile.Read(ref _cluster) is not { } cluster)
+        Proposed proposed = new();
+        return Append(
+            new BinaryLogEntry { Content = payload, Term = (long)term.Value, CommandId = (int)kind, Context = proposed },
+            proposed);
+    }
+
+    /// <summary>Appends the next list of members in the same way. Each server uses it from when it has applied it.</summary>
+    public LogIndex AppendMembers(MemberList members, Term term)
+    {
+        // A former member may have had the name of a new one. What it has confirmed says nothing about the new one's log.
+        foreach (EndPoint added in members.Members.Except(Members.List.Members))
         {
-            return 0;
+            _contacts.TryRemove(added, out _);
         }
 
         Proposed proposed = new();
-        Task replicated = cluster.ReplicateAsync(
-            new BinaryLogEntry { Content = payload, Term = (long)term.Value, CommandId = (int)kind, Context = proposed },
-            _stopping.Token).AsTask();
-        if (replicated.IsCompleted)
-        {
-            proposed.Close();
-        }
-
-        // The outcome becomes visible when this entry, or another one in its place, is committed.
-        _ = replicated.ContinueWith(
-            static task => _ = task.Exception,
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
-        return proposed.Wait();
+        LogIndex index =
+            Append(new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true, Context = proposed }, proposed);
+        MembersAppended();
+        return index;
     }
+
+    /// <summary>Replicates to exactly these servers that are no members. Only the server's loop may call this.</summary>
+    public void ReplicateTo(Term term, IEnumerable<(string Name, DiskId Disk)> nonVoters) =>
+        _nonVoters.Update((long)term.Value, nonVoters);
+
+    /// <inheritdoc cref="TermAwareCluster.ObserveTermAsync"/>
+    public Task<bool> ObserveTermAsync(long term) => Attempt(() => _cluster!.ObserveTermAsync(term, _stopping.Token));
 
     /// <summary>
     /// Waits until everything committed before this call has been applied. Returns whether this server has led in the term
@@ -194,44 +214,53 @@ internal sealed class DotNextNode : IAsyncDisposable
         return LeadsIn((long)term.Value);
     });
 
-    /// <summary>Adds a server as a member once its log is up to date. Returns whether it did.</summary>
-    public Task<bool> AddAsync(string name)
-    {
-        // A former member may have had this name. What it has confirmed says nothing about the new one's log.
-        EndPoint member = MemberList.EndPointOf(name);
-        _contacts.TryRemove(member, out _);
-        return Attempt(() => _cluster!.AddMemberAsync(member, _stopping.Token));
-    }
-
-    /// <summary>Removes a member. Returns whether it did.</summary>
-    public Task<bool> RemoveAsync(string name) =>
-        Attempt(() => _cluster!.RemoveMemberAsync(MemberList.EndPointOf(name), _stopping.Token));
-
-    /// <summary>Commits an entry with the present members, for servers that learn them from the log.</summary>
-    public Task<bool> RecordMembersAsync() => Attempt(async () =>
-    {
-        long index = await ((IPersistentState)Log).AppendAsync(Members.List, _stopping.Token).ConfigureAwait(false);
-        await ReplicateAsync(index).ConfigureAwait(false);
-    });
-
     /// <summary>Stops leading and campaigning, or campaigns again. In standby, a server still votes.</summary>
     public Task<bool> SetStandByAsync(bool standsBy) => Attempt(() => standsBy
         ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
         : _cluster!.RevertToNormalModeAsync(_stopping.Token).AsTask());
 
-    /// <summary>Returns what this leader has learned about a member in its term; <see langword="null"/> for nothing.</summary>
-    public MemberContact? ContactOf(string name) => ContactOf(MemberList.EndPointOf(name));
+    /// <summary>Returns what this leader has learned about a server in its term; <see langword="null"/> for nothing.</summary>
+    public MemberContact? ContactOf(string name) =>
+        (Members.List.Contains(name) ? ContactOf(MemberList.EndPointOf(name)) : null) ?? _nonVoters.ContactOf(name);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
+        await _nonVoters.DisposeAsync().ConfigureAwait(false);
         await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
         await Entries.HandOver.Reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Log.DisposeAsync().ConfigureAwait(false);
+        Connections.Dispose();
         Members.Dispose();
         _stopping.Dispose();
+    }
+
+    private static void Forget(Task? task) => _ = task?.ContinueWith(
+        static task => _ = task.Exception,
+        CancellationToken.None,
+        TaskContinuationOptions.ExecuteSynchronously,
+        TaskScheduler.Default);
+
+    // The server finds its entries by index and term. So they must not go into a later term in which it leads again unnoticed.
+    private LogIndex Append<TEntry>(TEntry entry, Proposed proposed)
+        where TEntry : IRaftLogEntry
+    {
+        if (Volatile.Read(ref _cluster) is not { } cluster)
+        {
+            return LogIndex.Zero;
+        }
+
+        Task replicated = cluster.ReplicateAsync(entry, _stopping.Token).AsTask();
+        if (replicated.IsCompleted)
+        {
+            proposed.Close();
+        }
+
+        // The outcome becomes visible when this entry, or another one in its place, is committed.
+        Forget(replicated);
+        return new((ulong)proposed.Wait());
     }
 
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
@@ -250,7 +279,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
         }
 
-        RaftCluster cluster = new(Configuration(self, standsBy: role == StartRole.StandBy))
+        TermAwareCluster cluster = new(_settings.For(name, Members, standsBy: role == StartRole.StandBy, listens: true))
         {
             AuditTrail = Log,
             FailureDetectorFactory = (_, member) => Watch(member.EndPoint),
@@ -316,27 +345,6 @@ internal sealed class DotNextNode : IAsyncDisposable
                 return false;
             }
         }
-    }
-
-    private RaftCluster.CustomTransportConfiguration Configuration(EndPoint self, bool standsBy)
-    {
-        Duration timeout = _options.ElectionTimeout;
-        return new(self, Connections, Connections)
-        {
-            ConfigurationStorage = Members,
-            ColdStart = false,
-            Standby = standsBy,
-            LowerElectionTimeout = (int)(timeout.Nanos / 1_000_000),
-            UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
-            HeartbeatThreshold = (double)_options.HeartbeatInterval.Nanos / timeout.Nanos,
-
-            // A candidate waits for all answers, so this must be shorter than the time until the next candidate
-            // campaigns.
-            RequestTimeout = TimeSpan.FromTicks(timeout.Nanos / 100 * 8 / 10),
-            ConnectTimeout = TimeSpan.FromTicks(timeout.Nanos / 100 / 2),
-            WarmupRounds = WarmupRounds,
-            LoggerFactory = new QuietLoggers(_services.Loggers),
-        };
     }
 
     private MemberContact Watch(EndPoint member)

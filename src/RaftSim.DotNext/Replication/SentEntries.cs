@@ -1,24 +1,42 @@
+using DotNext.IO;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
 
 namespace RaftSim.DotNext;
 
-/// <summary>The entries that a leader sends to one member, and the member's answer.</summary>
-/// <param name="sender">DotNext's sender, which reads the entries and returns the answer.</param>
+/// <summary>One message with entries from a leader to a follower, and the follower's response.</summary>
+/// <param name="sender">Sends the entries and returns the response.</param>
 /// <param name="term">The term of the leader.</param>
-internal sealed class SentEntries(ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender, long term)
+/// <param name="limits">The size of a message. DotNext would send all entries that a follower lacks at once.</param>
+internal sealed class SentEntries(
+    ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender, long term, AppendLimits limits)
     : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
 {
-    // A member that lags gets the entries in parts. DotNext would send all of them at once, and again from the start if
-    // that took longer than its timeout.
-    private const long BytesMax = 1 << 20;
+    // Larger messages may take seconds, so they are copied and sent after the read. A read holds a lock of the log. A compaction
+    // waits for that, and all appends wait for the compaction.
+    private const long BytesUnderLockMax = 64 << 10;
 
-    /// <summary>The end of the log that the member has confirmed, or 0.</summary>
+    private BufferedEntry[]? _copies;
+
+    /// <summary>The end of the log that the follower has confirmed, or 0.</summary>
     public long Confirmed { get; private set; }
+
+    /// <summary>Whether the limits have left entries for the next message.</summary>
+    public bool IsPartial { get; private set; }
 
     /// <inheritdoc/>
     public bool LogEntryMetadataOnly => sender.LogEntryMetadataOnly;
+
+    /// <summary>Sends the first entries of a range, or the snapshot that has replaced them.</summary>
+    public async ValueTask<Result<ReplicationStatus>> SendAsync(WriteAheadLog log, long from, long to, CancellationToken token)
+    {
+        Result<ReplicationStatus> response = await log.ReadAsync(this, from, to, token).ConfigureAwait(false);
+        return _copies is null
+            ? response
+            : await SendAsync<BufferedEntry, BufferedEntry[]>(_copies, null, token).ConfigureAwait(false);
+    }
 
     /// <inheritdoc/>
     public async ValueTask<Result<ReplicationStatus>> ReadAsync<TEntry, TList>(
@@ -26,10 +44,26 @@ internal sealed class SentEntries(ILogEntryConsumer<IRaftLogEntry, Result<Replic
         where TEntry : IRaftLogEntry
         where TList : IReadOnlyList<TEntry>
     {
-        int count = snapshotIndex is null ? CountToSend<TEntry, TList>(entries) : entries.Count;
-        Result<ReplicationStatus> answer = count == entries.Count
-            ? await sender.ReadAsync<TEntry, TList>(entries, snapshotIndex, token).ConfigureAwait(false)
-            : await sender.ReadAsync<TEntry, TEntry[]>([.. entries.Take(count)], snapshotIndex, token).ConfigureAwait(false);
+        (int count, long bytes) = snapshotIndex is null ? limits.Fit<TEntry, TList>(entries) : (entries.Count, 0);
+        IsPartial = count < entries.Count;
+        Result<ReplicationStatus> response = default;
+        if (bytes > BytesUnderLockMax)
+        {
+            _copies = new BufferedEntry[count];
+            for (int i = 0; i < count; i++)
+            {
+                TEntry entry = entries[i];
+                byte[] content = await entry.ToByteArrayAsync(token: token).ConfigureAwait(false);
+                _copies[i] = new(entry.Term, content) { CommandId = entry.CommandId, IsConfiguration = entry.IsConfiguration };
+            }
+        }
+        else
+        {
+            response = IsPartial
+                ? await SendAsync<TEntry, TEntry[]>([.. entries.Take(count)], snapshotIndex, token).ConfigureAwait(false)
+                : await SendAsync<TEntry, TList>(entries, snapshotIndex, token).ConfigureAwait(false);
+        }
+
         for (int i = 0; i < count; i++)
         {
             if (entries[i] is DotNextEntry stored)
@@ -38,35 +72,59 @@ internal sealed class SentEntries(ILogEntryConsumer<IRaftLogEntry, Result<Replic
             }
         }
 
-        if (snapshotIndex is { } end && answer.Value.Result == HeartbeatResult.Rejected && answer.Term <= term)
-        {
-            // A member rejects a snapshot that it already has. This happens when its first answer was lost, and DotNext
-            // would then send the same snapshot forever.
-            answer = new() { Term = answer.Term, Value = new() { Result = HeartbeatResult.Replicated, LastIndex = end } };
-        }
-
-        if (answer.Value.Result is HeartbeatResult.ReplicatedWithLeaderTerm or HeartbeatResult.Replicated)
-        {
-            Confirmed = answer.Value.LastIndex;
-        }
-
-        return answer;
+        return response;
     }
 
-    private static int CountToSend<TEntry, TList>(TList entries)
+    private async ValueTask<Result<ReplicationStatus>> SendAsync<TEntry, TList>(
+        TList entries, long? snapshotIndex, CancellationToken token)
         where TEntry : IRaftLogEntry
         where TList : IReadOnlyList<TEntry>
     {
-        long bytes = 0;
-        for (int i = 0; i < entries.Count; i++)
+        Result<ReplicationStatus> response =
+            await sender.ReadAsync<TEntry, TList>(entries, snapshotIndex, token).ConfigureAwait(false);
+        if (snapshotIndex is { } end && response.Value.Result == HeartbeatResult.Rejected && response.Term <= term)
         {
-            bytes += entries[i].Length ?? 0;
-            if (bytes > BytesMax)
-            {
-                return Math.Max(i, 1);
-            }
+            // A follower rejects a snapshot that it already has. This happens when its first response was lost, and DotNext
+            // would then send the same snapshot forever.
+            response = new() { Term = response.Term, Value = new() { Result = HeartbeatResult.Replicated, LastIndex = end } };
         }
 
-        return entries.Count;
+        if (response.Value.Result is HeartbeatResult.ReplicatedWithLeaderTerm or HeartbeatResult.Replicated)
+        {
+            Confirmed = response.Value.LastIndex;
+        }
+
+        return response;
+    }
+}
+
+/// <summary>The size of one message to a follower, which always has room for one entry.</summary>
+/// <param name="Entries">The maximum number of entries.</param>
+/// <param name="Bytes">The maximum of their payloads.</param>
+internal readonly record struct AppendLimits(int Entries, long Bytes)
+{
+    /// <summary>No limits.</summary>
+    public static AppendLimits None => new(int.MaxValue, long.MaxValue);
+
+    /// <summary>Returns how many of the first entries fit, and their bytes.</summary>
+    /// <typeparam name="TEntry">The type of the entries.</typeparam>
+    /// <typeparam name="TList">The type of the list.</typeparam>
+    public (int Count, long Bytes) Fit<TEntry, TList>(TList entries)
+        where TEntry : IRaftLogEntry
+        where TList : IReadOnlyList<TEntry>
+    {
+        (int count, long bytes) = (0, 0);
+        for (; count < Math.Min(entries.Count, Entries); count++)
+        {
+            long length = entries[count].Length ?? 0;
+            if (count > 0 && bytes + length > Bytes)
+            {
+                break;
+            }
+
+            bytes += length;
+        }
+
+        return (count, bytes);
     }
 }

@@ -1,11 +1,8 @@
 using System.Buffers.Binary;
-using System.IO.Pipelines;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Http.Features;
 using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
@@ -20,15 +17,18 @@ namespace RaftSim.DotNext;
 /// </remarks>
 /// <param name="transport">Carries the streams.</param>
 /// <param name="own">The data folder of this server.</param>
-internal sealed class StreamConnections(IStreamTransport transport, DiskId own) : IConnectionFactory, IConnectionListenerFactory
+/// <param name="timeouts">The time limits.</param>
+internal sealed class StreamConnections(IStreamTransport transport, DiskId own, RpcTimeouts timeouts)
+    : IConnectionFactory, IConnectionListenerFactory, IDisposable
 {
     private const int DiskBytes = 16;
     private const byte Welcome = 1;
 
+    private readonly BackgroundDialer<(Route Route, ServerAddress MovedTo)> _dialer = new(timeouts.Connect);
     private volatile Routes _routes = new([], default);
 
-    /// <summary>How long an accepted connection may take to send its greeting.</summary>
-    public TimeSpan GreetingTimeout { get; init; } = TimeSpan.FromSeconds(2);
+    /// <summary>The time limits.</summary>
+    public RpcTimeouts Timeouts => timeouts;
 
     /// <summary>Where the members are. Any thread may set this.</summary>
     public Routes Routes
@@ -44,30 +44,18 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
         Routes routes = Routes;
         Route route = routes.Members.FirstOrDefault(one => string.Equals(one.Name, name, StringComparison.Ordinal))
             ?? throw new IOException($"the member {name} is not in the configuration");
-        byte[] greeting = routes.MovedTo.IsNone
-            ? BytesOf(route.Disk)
-            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(own), .. HashOf(routes.MovedTo)];
-        Stream stream = await transport.OpenStreamAsync(route.Address, cancellationToken).ConfigureAwait(false);
-        try
-        {
-            await stream.WriteAsync(greeting, cancellationToken).ConfigureAwait(false);
-            await stream.ReadExactlyAsync(greeting.AsMemory(0, 1), cancellationToken).ConfigureAwait(false);
-            return new StreamConnection(stream);
-        }
-        catch
-        {
-            await stream.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
+        Stream stream = await _dialer
+            .ConnectAsync((route, routes.MovedTo), token => DialAsync(route, routes.MovedTo, token), cancellationToken)
+            .ConfigureAwait(false);
+        return new StreamConnection(new(stream, timeouts, isClient: true));
     }
 
     /// <inheritdoc/>
-    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
-    {
-        Listener listener = new(transport, endpoint);
-        transport.TakeStreams(stream => _ = GreetAsync(stream, listener));
-        return ValueTask.FromResult<IConnectionListener>(listener);
-    }
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+        new ConnectionListener(Listen).BindAsync(endpoint, cancellationToken);
+
+    /// <inheritdoc/>
+    public void Dispose() => _dialer.Dispose();
 
     private static DiskId Inverse(DiskId disk) => new(~disk.High, ~disk.Low);
 
@@ -81,15 +69,37 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
         return bytes;
     }
 
-    private async Task GreetAsync(Stream stream, Listener listener)
+    private async Task<Stream> DialAsync(Route route, ServerAddress movedTo, CancellationToken token)
+    {
+        byte[] greeting = movedTo.IsNone
+            ? BytesOf(route.Disk)
+            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(own), .. HashOf(movedTo)];
+        Stream stream = await transport.OpenStreamAsync(route.Address, token).ConfigureAwait(false);
+        try
+        {
+            await stream.WriteAsync(greeting, token).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(greeting.AsMemory(0, 1), token).ConfigureAwait(false);
+            return stream;
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private void Listen(ConnectionListener? listener) =>
+        transport.TakeStreams(listener is null ? null : stream => _ = GreetAsync(stream, listener));
+
+    private async Task GreetAsync(Stream stream, ConnectionListener listener)
     {
         try
         {
-            using CancellationTokenSource timeout = new(GreetingTimeout);
+            using CancellationTokenSource timeout = new(timeouts.Connect);
             if (await IsWelcomeAsync(stream, timeout.Token).ConfigureAwait(false))
             {
                 await stream.WriteAsync(new[] { Welcome }, timeout.Token).ConfigureAwait(false);
-                if (listener.TryAdd(new StreamConnection(stream)))
+                if (listener.TryAdd(new StreamConnection(new(stream, timeouts, isClient: false))))
                 {
                     return;
                 }
@@ -116,30 +126,6 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
         await stream.ReadExactlyAsync(caller, token).ConfigureAwait(false);
         return Routes.Members.Any(route => caller.SequenceEqual([.. BytesOf(route.Disk), .. HashOf(route.Address)]));
     }
-
-    private sealed class Listener(IStreamTransport transport, EndPoint endPoint) : IConnectionListener
-    {
-        private readonly Channel<ConnectionContext> _connections = Channel.CreateUnbounded<ConnectionContext>();
-
-        public EndPoint EndPoint { get; } = endPoint;
-
-        public bool TryAdd(ConnectionContext connection) => _connections.Writer.TryWrite(connection);
-
-        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
-            await _connections.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
-            && _connections.Reader.TryRead(out ConnectionContext? connection)
-                ? connection
-                : null;
-
-        public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
-        {
-            transport.TakeStreams(null);
-            _connections.Writer.TryComplete();
-            return ValueTask.CompletedTask;
-        }
-
-        public ValueTask DisposeAsync() => UnbindAsync();
-    }
 }
 
 /// <summary>Where a member is.</summary>
@@ -149,48 +135,6 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own) 
 internal sealed record Route(string Name, DiskId Disk, ServerAddress Address);
 
 /// <summary>Where the servers are.</summary>
-/// <param name="Members">The members, and the servers that are to become members.</param>
+/// <param name="Members">The members and the non-voters.</param>
 /// <param name="MovedTo">The address of this server if it is not the configured one; otherwise none.</param>
 internal sealed record Routes(IReadOnlyList<Route> Members, ServerAddress MovedTo);
-
-/// <summary>Uses a stream as a connection.</summary>
-internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
-{
-    private readonly Stream _stream;
-
-    public StreamConnection(Stream stream)
-    {
-        _stream = stream;
-        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
-        Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
-        Transport = this;
-    }
-
-    /// <inheritdoc/>
-    public PipeReader Input { get; }
-
-    /// <inheritdoc/>
-    public PipeWriter Output { get; }
-
-    /// <inheritdoc/>
-    public override string ConnectionId { get; set; } = "";
-
-    /// <inheritdoc/>
-    public override IFeatureCollection Features { get; } = new FeatureCollection();
-
-    /// <inheritdoc/>
-    public override IDictionary<object, object?> Items { get; set; } = new Dictionary<object, object?>();
-
-    /// <inheritdoc/>
-    public override IDuplexPipe Transport { get; set; }
-
-    /// <inheritdoc/>
-    public override void Abort(ConnectionAbortedException abortReason) => _stream.Dispose();
-
-    /// <inheritdoc/>
-    public override async ValueTask DisposeAsync()
-    {
-        await _stream.DisposeAsync().ConfigureAwait(false);
-        await base.DisposeAsync().ConfigureAwait(false);
-    }
-}

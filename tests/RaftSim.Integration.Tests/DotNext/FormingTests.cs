@@ -59,15 +59,15 @@ public sealed class FormingTests
             configure: options =>
             {
                 network.Attach(options);
-                options.Engine = new DotNextEngine { LogOpened = logs.Enqueue };
+                options.Engine = new DotNextEngine { NodeOpened = node => logs.Enqueue(node.Log) };
             });
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
         await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
 
-        // The next entries are the configuration, an empty entry of DotNext, and its members.
+        // The next entries are the configuration with the third server, and the members.
         GatedLog log = logs.First();
-        (long members, Func<long?> majority) = (log.LastEntryIndex + 3, log.Majority);
+        (long members, Func<long?> majority) = (log.LastEntryIndex + 2, log.Majority);
         log.Majority = () =>
         {
             long? stored = majority();

@@ -103,14 +103,14 @@ public sealed class GatedLogTests : IDisposable
         long answeredTerm, HeartbeatResult expected, long confirmed)
     {
         Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);
-        SentEntries sent = new(new Member(rejected), term: 5);
+        SentEntries sent = new(new Member(rejected), term: 5, AppendLimits.None);
         Result<ReplicationStatus> answer = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
             [default], snapshotIndex: 2, CancellationToken.None);
         Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), answer);
         Assert.Equal(confirmed, sent.Confirmed);
 
         // Rejected log entries, in contrast, are really missing.
-        SentEntries entries = new(new Member(rejected), term: 5);
+        SentEntries entries = new(new Member(rejected), term: 5, AppendLimits.None);
         Assert.Equal(
             rejected,
             await entries.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>([default], snapshotIndex: null, CancellationToken.None));
@@ -119,15 +119,22 @@ public sealed class GatedLogTests : IDisposable
 
     // A member that lacks many entries gets them in parts, so that each part arrives in time.
     [Theory]
-    [InlineData(10, 1_000, 10)]
-    [InlineData(10, 300_000, 3)]
-    [InlineData(3, 2_000_000, 1)]
-    public async Task A_member_that_lags_gets_the_entries_in_parts(int count, int bytes, int expected)
+    [InlineData(10, 1_000, 256, 10)]
+    [InlineData(10, 1_000, 4, 4)]
+    [InlineData(10, 300_000, 256, 3)]
+    [InlineData(3, 2_000_000, 256, 1)]
+    public async Task A_member_that_lags_gets_the_entries_in_parts(int count, int bytes, int entriesMax, int expected)
     {
-        Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 1));
+        await using GatedLog log = Open(nameof(LogGuards.None));
         BinaryLogEntry[] entries = [.. Enumerable.Repeat(new BinaryLogEntry { Term = 1, Content = new byte[bytes] }, count)];
-        await new SentEntries(member, term: 1).ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(entries, null, CancellationToken.None);
-        Assert.Equal(expected, member.Received);
+        await using LogEntryProducer<BinaryLogEntry> producer = new(entries);
+        await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(producer, 1, skipCommitted: true, CancellationToken.None);
+        Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 1));
+        SentEntries sent = new(member, term: 1, new(entriesMax, 1 << 20));
+
+        await log.SendAsync(sent, 1, count, CancellationToken.None);
+
+        Assert.Equal((expected, expected < count), (member.Received, sent.IsPartial));
     }
 
     [Fact]

@@ -38,6 +38,49 @@ public enum FaultStepKind
 
     /// <summary>Leadership is transferred.</summary>
     Transfer,
+
+    /// <summary>A server that has left returns, or a new one joins.</summary>
+    Join,
+
+    /// <summary>A server leaves, and stays away if that is acknowledged.</summary>
+    Leave,
+
+    /// <summary>An operator removes a server, and stops it if that is acknowledged.</summary>
+    Remove,
+
+    /// <summary>A read replica restarts as an ordinary server, so that autopilot promotes it.</summary>
+    Promote,
+
+    /// <summary>A server restarts as a read replica, so that autopilot demotes it.</summary>
+    Demote,
+
+    /// <summary>A server restarts with another version.</summary>
+    ChangeVersion,
+
+    /// <summary>A server restarts in another redundancy zone.</summary>
+    ChangeZone,
+}
+
+/// <summary>The faults in the middle of a change of a vote.</summary>
+public enum Interruption
+{
+    /// <summary>No fault.</summary>
+    None,
+
+    /// <summary>The leader is isolated when the new members are on their way, but not committed.</summary>
+    IsolateBeforeCommit,
+
+    /// <summary>The leader crashes at that moment.</summary>
+    CrashBeforeCommit,
+
+    /// <summary>The leader is isolated when it has committed the new members, before the configuration follows.</summary>
+    IsolateAfterCommit,
+
+    /// <summary>The leader crashes at that moment.</summary>
+    CrashAfterCommit,
+
+    /// <summary>All servers crash at that moment.</summary>
+    CrashAllAfterCommit,
 }
 
 /// <summary>A step in a schedule of faults.</summary>
@@ -47,8 +90,12 @@ public enum FaultStepKind
 /// <param name="Ticks">The time before the next step.</param>
 public sealed record FaultStep(FaultStepKind Kind, int Server, int Other, int Ticks)
 {
+    /// <summary>The fault in the middle of a step that changes the membership.</summary>
+    public Interruption Interruption { get; init; }
+
     /// <inheritdoc/>
-    public override string ToString() => $"{Kind} {Server}>{Other} {Ticks}";
+    public override string ToString() =>
+        $"{Kind} {Server}>{Other} {Ticks}" + (Interruption == Interruption.None ? "" : $" {Interruption}");
 }
 
 /// <summary>Generates steps, and shortens failing schedules.</summary>
@@ -56,12 +103,12 @@ public static class FaultSteps
 {
     private const int TicksMax = 12;
 
-    /// <summary>Generates steps of every kind, and can shorten them.</summary>
+    /// <summary>Generates steps that keep the membership, and can shorten them.</summary>
     public static Arbitrary<FaultStep> Any() => Arb.From(Make(), Shrink);
 
-    /// <summary>Generates steps of every kind.</summary>
+    /// <summary>Generates steps that keep the membership.</summary>
     public static Gen<FaultStep> Make() =>
-        from kind in Gen.Elements(Enum.GetValues<FaultStepKind>())
+        from kind in Gen.Elements(Enum.GetValues<FaultStepKind>().Where(static kind => kind < FaultStepKind.Join))
         from server in Gen.Choose(0, 4)
         from other in Gen.Choose(1, 4)
         from ticks in Gen.Choose(0, TicksMax)
@@ -73,5 +120,22 @@ public static class FaultSteps
         from isOther in Gen.Choose(0, 2)
         select isOther == 0 ? step : step with { Kind = often };
 
-    private static IEnumerable<FaultStep> Shrink(FaultStep step) => step.Ticks > 0 ? [step with { Ticks = 0 }] : [];
+    /// <summary>Returns simpler steps.</summary>
+    public static IEnumerable<FaultStep> Shrink(FaultStep step) =>
+        new[] { step with { Ticks = 0 }, step with { Interruption = Interruption.None } }.Where(other => other != step);
+}
+
+/// <summary>Generates steps of which two in three change the membership.</summary>
+public static class MembershipSteps
+{
+    /// <summary>Generates such steps, and can shorten them.</summary>
+    public static Arbitrary<FaultStep> Any() => Arb.From(Make(), FaultSteps.Shrink);
+
+    // The two scripted steps need a cluster in which all servers vote.
+    private static Gen<FaultStep> Make() =>
+        from fault in FaultSteps.Make().Where(static step => step.Kind is not (FaultStepKind.Corner or FaultStepKind.Overtake))
+        from kind in Gen.Elements(Enum.GetValues<FaultStepKind>().Where(static kind => kind >= FaultStepKind.Join))
+        from interruption in Gen.Elements(Enum.GetValues<Interruption>())
+        from isFault in Gen.Choose(0, 2)
+        select isFault == 0 ? fault : fault with { Kind = kind, Interruption = interruption };
 }

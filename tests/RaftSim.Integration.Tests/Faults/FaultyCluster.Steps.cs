@@ -14,8 +14,8 @@ internal sealed partial class FaultyCluster
 
     private async Task DoAsync(FaultStep step)
     {
-        int server = step.Server % _count;
-        int other = (server + 1 + ((step.Other - 1) % (_count - 1))) % _count;
+        int server = step.Server % Count;
+        int other = (server + 1 + ((step.Other - 1) % Math.Max(1, Count - 1))) % Count;
         switch (step.Kind)
         {
             case FaultStepKind.Cut:
@@ -52,6 +52,9 @@ internal sealed partial class FaultyCluster
             case FaultStepKind.Transfer:
                 _ = _cluster.Servers[server].RequestAsync(new TransferLeadershipRequest(null, null));
                 break;
+            default:
+                await ChangeMembershipAsync(step, _cluster.Servers[server], _cluster.Servers[other]);
+                break;
         }
 
         await TicksAsync(step.Ticks);
@@ -64,7 +67,7 @@ internal sealed partial class FaultyCluster
         SlowAll();
         await NextWriteAsync();
         away = mayBeLeader && _cluster.Leader is { } leader ? NumberOf(leader) : away;
-        await LoseAsync([.. Enumerable.Range(0, _count)]);
+        await LoseAsync([.. Enumerable.Range(0, Count)]);
         _network.Heal();
         await Task.WhenAll(_cluster.Servers.Where((_, i) => i != away).Select(ReturnAsync));
     }
@@ -75,9 +78,9 @@ internal sealed partial class FaultyCluster
 
     private void SlowAll()
     {
-        for (int from = 0; from < _count; from++)
+        for (int from = 0; from < Count; from++)
         {
-            for (int to = 0; to < _count; to++)
+            for (int to = 0; to < Count; to++)
             {
                 _network[from, to].Slow(_tick);
             }
@@ -86,7 +89,7 @@ internal sealed partial class FaultyCluster
 
     private void Refuse(int server)
     {
-        for (int other = 0; other < _count; other++)
+        for (int other = 0; other < Count; other++)
         {
             _network[server, other].Refuse();
             _network[other, server].Refuse();
@@ -156,7 +159,7 @@ internal sealed partial class FaultyCluster
     private (int Leading, int Behind, int[] Others) Cast(LocalServer leader, int number)
     {
         int leading = NumberOf(leader);
-        int[] followers = [.. Enumerable.Range(1, _count - 1).Select(next => (leading + next) % _count)];
+        int[] followers = [.. Enumerable.Range(1, Count - 1).Select(next => (leading + next) % Count)];
         int behind = followers[number % followers.Length];
         return (leading, behind, [.. followers.Where(follower => follower != behind)]);
     }

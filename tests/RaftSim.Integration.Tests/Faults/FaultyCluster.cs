@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -15,43 +16,45 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(20);
 
     private readonly TemporaryFolder _folder = new();
-    private readonly ConcurrentDictionary<string, GatedLog> _logs = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, DotNextNode> _nodes = new(StringComparer.Ordinal);
 
     // The servers that have led since their last start.
     private readonly ConcurrentDictionary<LocalServer, bool> _led = new();
+    private readonly ConcurrentDictionary<Term, int> _leaders = new();
+    private readonly List<Task> _callers = [];
     private readonly SumHistory _history = new();
     private readonly FaultyNetwork _network;
     private readonly LocalCluster _cluster;
-    private readonly int _count;
-    private readonly LogGuards _disabled;
+    private readonly Setup _setup;
+    private volatile string? _twoLeaders;
     private volatile bool _isQuiet;
     private volatile bool _isOver;
 
-    private FaultyCluster(int servers, LogGuards disabled, bool isOnDisk)
+    private FaultyCluster(Setup setup)
     {
-        _count = servers;
-        _disabled = disabled;
-        _network = new FaultyNetwork(servers);
+        _setup = setup;
+        _network = new FaultyNetwork(ServersMax) { Sent = NoteHeartbeat };
         _cluster = new LocalCluster(new LocalClusterOptions
         {
-            Servers = servers,
+            Servers = setup.Servers,
             DataFolder = _folder.Path,
-            StateMachine = _ => isOnDisk ? new FileSum() : new SumMachine(),
+            StateMachine = _ => setup.IsOnDisk ? new FileSum() : new SumMachine(),
             Configure = Configure,
         });
     }
+
+    private int Count => _cluster.Servers.Count;
 
     /// <summary>
     /// Runs a schedule, mends everything, and asks the judge of histories; ends early when a write is lost. Returns what is
     /// wrong; <see langword="null"/> for nothing.
     /// </summary>
-    public static async Task<string?> RunAsync(
-        int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled = LogGuards.None, bool isOnDisk = false)
+    public static async Task<string?> RunAsync(Setup setup, IReadOnlyList<FaultStep> steps)
     {
         await _runs.WaitAsync();
         try
         {
-            return await RunOneAsync(servers, steps, disabled, isOnDisk);
+            return await RunOneAsync(setup, steps);
         }
         finally
         {
@@ -59,17 +62,13 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         }
     }
 
-    private static async Task<string?> RunOneAsync(int servers, IReadOnlyList<FaultStep> steps, LogGuards disabled, bool isOnDisk)
+    private static async Task<string?> RunOneAsync(Setup setup, IReadOnlyList<FaultStep> steps)
     {
-        await using FaultyCluster world = new(servers, disabled, isOnDisk);
+        await using FaultyCluster world = new(setup);
         using IDisposable subscription = world._cluster.Subscribe(world.NoteLeader);
         await world._cluster.StartAsync().WaitAsync(Quick.SafetyNet);
         await world.ServeAsync(world._cluster.Servers[0]);
-        Task[] callers =
-        [
-            .. world._cluster.Servers.Select(server => Task.Run(() => world.CallAsync(server, isWriter: true))),
-            .. world._cluster.Servers.Select(server => Task.Run(() => world.CallAsync(server, isWriter: false))),
-        ];
+        world._cluster.Servers.ToList().ForEach(world.StartCallers);
         foreach (FaultStep step in steps)
         {
             if (world._history.Loss is null)
@@ -78,10 +77,10 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
             }
         }
 
-        await world.MendAsync();
+        await (setup.ChangesMembership ? world.ConvergeAsync() : world.MendAsync());
         world._isOver = true;
-        await Task.WhenAll(callers).WaitAsync(Quick.SafetyNet);
-        return world._history.Judge();
+        await Task.WhenAll(world._callers).WaitAsync(Quick.SafetyNet);
+        return world._twoLeaders ?? world._history.Judge() ?? world._cluster.Completion.Exception?.InnerException?.ToString();
     }
 
     /// <inheritdoc/>
@@ -125,6 +124,19 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         }
     }
 
+    // Only a leader sends heartbeats with a term.
+    private void NoteHeartbeat(int sender, Envelope envelope)
+    {
+        if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.Heartbeat, Term: var term } }
+            && term != Term.Zero && _leaders.GetOrAdd(term, sender) is var first && first != sender)
+        {
+            _twoLeaders = $"s{first + 1} and s{sender + 1} have both led in term {term}";
+        }
+    }
+
+    private void StartCallers(LocalServer server) => _callers.AddRange(
+        Task.Run(() => CallAsync(server, isWriter: true)), Task.Run(() => CallAsync(server, isWriter: false)));
+
     private static async Task TicksAsync(int count)
     {
         using PeriodicTimer clock = new(_tick);
@@ -137,26 +149,30 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
     private void Configure(RaftServerOptions options)
     {
         Quick.Configure(options);
-        options.ElectionTimeout = Duration.Milliseconds(_count > 3 ? 400 : 200);
+        options.ElectionTimeout = Duration.Milliseconds(_setup is { Servers: <= 3, ChangesMembership: false } ? 200 : 400);
         options.HeartbeatInterval = Duration.Milliseconds(40);
         options.RequestTimeout = Duration.Milliseconds(1_500);
         options.RpcHoldTimeout = Duration.Milliseconds(500);
         options.SnapshotEntries = 20;
         options.TrailingEntries = 4;
-        Quick.KeepDeadServers(options);
+        options.InitialAutopilot = options.InitialAutopilot with
+        {
+            CleanupDeadServers = _setup.ChangesMembership, EnableRedundancyZones = _setup.ChangesMembership,
+        };
         _network.Attach(options);
-        options.Engine = new DotNextEngine { LogOpened = log => TakeLog(options.Name, log) };
+        options.Engine = new DotNextEngine { NodeOpened = node => TakeNode(options.Name, node) };
     }
 
-    private void TakeLog(string name, GatedLog log)
+    private void TakeNode(string name, DotNextNode node)
     {
-        log.Disabled = _disabled;
-        _logs[name] = log;
+        node.Log.Disabled = _setup.Disabled;
+        _nodes[name] = node;
+        WatchVotes(name[1] - '1', node);
     }
 
     private async Task ReturnAsync(LocalServer server)
     {
-        if (!server.IsRunning)
+        if (!server.IsRunning && !_gone.Contains(server))
         {
             await server.StartAsync().WaitAsync(Quick.SafetyNet);
         }
@@ -168,9 +184,9 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         {
             await server.KillAsync().WaitAsync(Quick.SafetyNet);
             _led.TryRemove(server, out _);
-            if (_logs.TryRemove(server.Name, out GatedLog? log))
+            if (_nodes.TryRemove(server.Name, out DotNextNode? node))
             {
-                LoseRest(Path.Combine(_folder.Path, server.Name, "dotnext", "log", "checkpoint"), log.DurableIndex);
+                LoseRest(Path.Combine(_folder.Path, server.Name, "dotnext", "log", "checkpoint"), node.Log.DurableIndex);
             }
         }
     }
@@ -217,6 +233,9 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         await UntilDoneAsync($"no read got through {server.Name}", () => _history.AskAsync(server, isCommand: false));
     }
 
+    private string Describe(LocalServer server) => $"{server.Name}: {server.Failure} {server.Status}, members "
+        + string.Join(' ', _nodes.GetValueOrDefault(server.Name)?.Members.List.Names ?? []);
+
     private async Task UntilDoneAsync(string failure, Func<Task<bool>> attempt)
     {
         long start = RunningTime.Clock.GetTimestamp();
@@ -224,8 +243,22 @@ internal sealed partial class FaultyCluster : IAsyncDisposable
         {
             Assert.True(
                 RunningTime.Clock.GetElapsedTime(start) < Quick.SafetyNet,
-                $"{failure}: {string.Join("; ", _cluster.Servers.Select(one => one.Status))}");
+                $"{failure}: {string.Join("\n", _cluster.Servers.Select(Describe))}");
             await TicksAsync(1);
         }
+    }
+
+    /// <summary>The cluster for a schedule.</summary>
+    /// <param name="Servers">The number of servers at the start.</param>
+    internal sealed record Setup(int Servers)
+    {
+        /// <summary>The guards that are off, as planted bugs.</summary>
+        public LogGuards Disabled { get; init; }
+
+        /// <summary>Whether the state machines keep their state on disk.</summary>
+        public bool IsOnDisk { get; init; }
+
+        /// <summary>Whether the schedule may change the membership. Then autopilot also prunes, and keeps zones.</summary>
+        public bool ChangesMembership { get; init; }
     }
 }

@@ -44,7 +44,7 @@ internal sealed class FaultyNetwork(int servers)
 
     private static int NumberOf(ServerAddress address) => address.Value[1] - '1';
 
-    private static async Task CarryAsync(Stream source, Stream sink, Func<bool, Task> pass)
+    private static async Task CarryAsync(Stream source, Stream sink, Link link, Func<bool, Task> pass)
     {
         byte[] buffer = new byte[16 << 10];
         try
@@ -61,6 +61,7 @@ internal sealed class FaultyNetwork(int servers)
                 }
 
                 await pass(isLater);
+                await link.TransmitAsync(count);
                 await sink.WriteAsync(buffer.AsMemory(0, count));
             }
         }
@@ -95,13 +96,17 @@ internal sealed class FaultyNetwork(int servers)
                 throw new IOException($"{address} refuses connections");
             }
 
-            await there.PassAsync(takesTime: true).WaitAsync(cancellationToken);
+            for (int trip = 0; trip < there.HandshakeTrips; trip++)
+            {
+                await there.PassAsync(takesTime: true).WaitAsync(cancellationToken);
+            }
+
             Stream far = await inner.OpenStreamAsync(address, cancellationToken);
             (LoopbackStream near, LoopbackStream middle) = LoopbackStream.Connect();
             int number = there.Keep(far);
             Link back = network[other, server];
-            _ = CarryAsync(middle, far, isLater => there.PassAsync(isLater, number));
-            _ = CarryAsync(far, middle, isLater =>
+            _ = CarryAsync(middle, far, there, isLater => there.PassAsync(isLater, number));
+            _ = CarryAsync(far, middle, back, isLater =>
             {
                 there.Answered(number);
                 return back.PassAsync(isLater);
@@ -133,6 +138,22 @@ internal sealed class Link
 
     /// <summary>Whether new connections are refused.</summary>
     public bool Refuses { get; private set; }
+
+    /// <summary>How many times the delay passes before a stream is open.</summary>
+    public int HandshakeTrips { get; set; } = 1;
+
+    /// <summary>The bandwidth of each stream; 0 for no limit.</summary>
+    public int BytesPerSecond { get; set; }
+
+    /// <summary>Waits for as long as the bandwidth needs for some bytes.</summary>
+    public async Task TransmitAsync(int bytes)
+    {
+        if (BytesPerSecond is > 0 and int rate && bytes >= rate / 1_000)
+        {
+            using PeriodicTimer delay = new(TimeSpan.FromSeconds((double)bytes / rate));
+            await delay.WaitForNextTickAsync();
+        }
+    }
 
     /// <summary>Lets nothing arrive until the link is repaired.</summary>
     public void Cut()

@@ -19,7 +19,7 @@ public sealed class ScheduleTests
 
     [Property(EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
-        Assert.Null(await FaultyCluster.RunAsync(isLarge ? Large : Small, steps));
+        Assert.Null(await FaultyCluster.RunAsync(new(isLarge ? Large : Small), steps));
 
     // The same holds for states on disk, from which the servers continue after each crash.
     [Fact]
@@ -27,7 +27,8 @@ public sealed class ScheduleTests
     {
         IEnumerable<FaultStep[]> schedules = FaultSteps.Make(FaultStepKind.CrashAll).ArrayOf(2 * Steps)
             .Sample(Repeats.Of(quick: 1, full: 60), new Rnd(1, 7), 2 * Steps);
-        string?[] verdicts = await Task.WhenAll(schedules.Select(steps => FaultyCluster.RunAsync(Small, steps, isOnDisk: true)));
+        string?[] verdicts =
+            await Task.WhenAll(schedules.Select(steps => FaultyCluster.RunAsync(new(Small) { IsOnDisk = true }, steps)));
         Assert.All(verdicts, Assert.Null);
     }
 
@@ -42,7 +43,7 @@ public sealed class ScheduleTests
         Gen<FaultStep[]> schedules = FaultSteps.Make(often).ArrayOf(Steps);
         foreach (FaultStep[] steps in schedules.Sample(SchedulesMax, new Rnd(1, 7), Steps))
         {
-            if (await FaultyCluster.RunAsync(servers, steps, Enum.Parse<LogGuards>(disabled)) is not null)
+            if (await FaultyCluster.RunAsync(new(servers) { Disabled = Enum.Parse<LogGuards>(disabled) }, steps) is not null)
             {
                 return;
             }

@@ -35,12 +35,11 @@ public sealed class StreamConnectionsTests
         LoopbackHub hub = new();
         await using LoopbackTransport caller = hub.Connect(new("a:2"), static _ => { });
         await using LoopbackTransport server = hub.Connect(new("b:2"), static _ => { });
-        StreamConnections accepting = new(server, _server)
-        {
-            Routes = new([new("a:1", _caller, caller.Address)], default),
-            GreetingTimeout = Timeout.InfiniteTimeSpan,
-        };
-        StreamConnections calling = new(caller, _caller) { Routes = new([new("b:1", meant, server.Address)], movedTo) };
+        RpcTimeouts timeouts = new(TimeSpan.FromHours(1));
+        using StreamConnections accepting =
+            new(server, _server, timeouts) { Routes = new([new("a:1", _caller, caller.Address)], default) };
+        using StreamConnections calling =
+            new(caller, _caller, timeouts) { Routes = new([new("b:1", meant, server.Address)], movedTo) };
         await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
 
         await using ConnectionContext connection =

@@ -106,7 +106,7 @@ internal static class ClusterAssumptions
             report.Product != Product.RaftSim && !report.UsualVersion.StartsWith("1.11.", StringComparison.Ordinal),
             "The servers behave like Nomad 1.11, the only release with which the model was compared.");
         yield return If(
-            report.Product != Product.Nomad && !report.IsDotNext && settings.EnableRedundancyZones && report.Servers
+            report.Product != Product.Nomad && settings.EnableRedundancyZones && report.Servers
                 .Where(static server => server.IsVoter && server.Zone.Length > 0)
                 .CountBy(static server => server.Zone, StringComparer.Ordinal).Any(static zone => zone.Value > 1),
             "A zone has several voters. Those that autopilot would demote have no vote when the simulation starts.");
@@ -116,9 +116,7 @@ internal static class ClusterAssumptions
         yield return report.Engine switch
         {
             "" or "builtin" => "",
-            "dotnext" => "The built-in engine is simulated, without zones and upgrade migration. With dotnext, an election takes "
-                + "2 to 3 s longer, autopilot removes only one dead server in each round, and a new server joins only when "
-                + "it gets its vote.",
+            "dotnext" => "The built-in engine is simulated. With dotnext, an election takes 2 to 3 s longer.",
             _ => $"The built-in engine is simulated, not {report.Engine}.",
         };
     }

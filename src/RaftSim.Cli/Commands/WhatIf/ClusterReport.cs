@@ -60,9 +60,6 @@ internal sealed class ClusterReport
     /// <summary>The engine of a RaftSim server; empty if it is not known.</summary>
     public string Engine => OwnConfig["RaftSim"]["Engine"].Text;
 
-    /// <summary>Whether the engine is DotNext.</summary>
-    public bool IsDotNext => Engine is "dotnext";
-
     /// <summary>Whether the asked server's autopilot only checks health.</summary>
     public bool IsAutopilotIdle => OwnConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
 

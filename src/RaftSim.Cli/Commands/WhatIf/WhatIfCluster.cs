@@ -73,11 +73,6 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         }
 
         yield return $"autopilot {ScenarioSettings.Write(report.Autopilot)}";
-        if (report.IsDotNext)
-        {
-            // Both need servers without a vote, which that engine does not have.
-            yield return "autopilot EnableRedundancyZones=false DisableUpgradeMigration=true";
-        }
     }
 
     private static IEnumerable<string> LinesOf(ReportedServer server, ClusterReport report)

@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -60,7 +61,7 @@ internal sealed class Admission(
             return false;
         }
 
-        if (!self.HasNonVoters && member is not null && !IsStable(member, now))
+        if (!self.HasNonVoters && !MayJoinAsFutureVoter(envelope, announcement, member, newcomer, now))
         {
             return false;
         }
@@ -101,9 +102,21 @@ internal sealed class Admission(
         return false;
     }
 
-    // A server that votes as soon as it is added must have been stable before.
-    private bool IsStable(Member member, MonoTime now) =>
-        now - member.SteadySince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+    // A leader without support for non-voters gives a vote to every server of the configuration. So a read replica must
+    // stay out, and any other server must have been stable before.
+    private bool MayJoinAsFutureVoter(
+        in Envelope envelope, Announcement announcement, Member? member, string newcomer, MonoTime now)
+    {
+        if (ServerTraits.IsReadReplica(announcement.Meta))
+        {
+            Reject(envelope, announcement, ReasonCode.OlderRelease,
+                $"{newcomer} is a read replica, and is not admitted until every server supports non-voters: "
+                + "upgrade, start or remove the others");
+            return false;
+        }
+
+        return member is null || now - member.SteadySince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+    }
 
     // Refuses an unlisted server while a member runs an older release. Such a member would drop from the configuration
     // what distinguishes a server that joined by request from a listed one.

@@ -47,6 +47,13 @@ internal sealed class AutopilotRunner(
             autopilot.CompareOwnState(now);
             autopilot.Driver.Tick(autopilot.Gather(now), now);
             acted = _resignation.TryBegin(autopilot.State, now);
+            ReportIgnoredSettings();
+        }
+
+        // The record of voters for upgrades, which goes with every change, needs the versions in autopilot's state.
+        if (self.Raft.UnrecordedChange is { } change && autopilot.State is not null)
+        {
+            acted |= changes.Propose(change, now).IsAccepted;
         }
 
         while (autopilot.Driver.TryTakeReady(out AutopilotReady ready))
@@ -143,6 +150,15 @@ internal sealed class AutopilotRunner(
         {
             _admission = LogIndex.Zero;
             autopilot.Driver.RequestPrune(now);
+        }
+    }
+
+    private void ReportIgnoredSettings()
+    {
+        // By the time of its first state, a new leader has heard which servers support non-voters.
+        foreach (string text in autopilot.State is null ? [] : autopilot.IgnoredSettings)
+        {
+            events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
         }
     }
 

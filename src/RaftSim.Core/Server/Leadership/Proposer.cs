@@ -15,7 +15,7 @@ internal sealed class Proposer(
     private MonoTime _sessionTimeAt;
     private Term _sessionTimeIn;
 
-    // Commands that wait, in order of arrival, until the disk has taken earlier ones.
+    // Commands that wait, in order of arrival, until the consensus has room for them.
     private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
 
     // The proposed entries that may change autopilot's settings, until they are handed out.
@@ -24,7 +24,7 @@ internal sealed class Proposer(
     /// <summary>The answer to a command for which there is no room.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
 
-    private bool HasRoom => self.BuiltIn is not { HasRoom: false };
+    private bool HasRoom => self.Raft.HasRoom;
 
     /// <summary>Proposes the command of a caller. If the consensus cannot accept it yet, the request waits.</summary>
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)

@@ -51,7 +51,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     public bool HasOtherEngine => engine is not null;
 
-    /// <summary>Whether the engine supports servers without a vote.</summary>
+    /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
     public bool HasNonVoters => engine is null or { HasNonVoters: true };
 
     /// <summary>Whether a majority is known to have another state. This server's state must then reach no other.</summary>

@@ -339,7 +339,13 @@ internal sealed class RequestRouter(
     {
         bool isQuestion = pending.Request.IsQuestion && !pending.SentTo.IsNone;
         MonoTime hold = isQuestion ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
-        return pending.MayBeDone || pending.IsHeldBack ? pending.Deadline : MonoTime.Min(hold, pending.Deadline);
+
+        // With another engine, a leader that is to be removed transfers leadership first, which may outlast the hold time.
+        bool awaitsSuccessor = pending.Request is RemoveServerRequest
+            && self is { HasOtherEngine: true, IsStarted: true, Raft.Role: not RaftRole.Leader };
+        return pending.MayBeDone || pending.IsHeldBack || awaitsSuccessor
+            ? pending.Deadline
+            : MonoTime.Min(hold, pending.Deadline);
     }
 
     private ServerReply GiveUp(PendingRequest pending, MonoTime now)

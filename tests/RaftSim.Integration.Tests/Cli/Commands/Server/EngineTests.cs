@@ -43,10 +43,7 @@ public sealed class EngineTests : IDisposable
 
     [Theory]
     [InlineData("--engine raft", "--engine \"raft\": must be builtin or dotnext")]
-    [InlineData("--engine dotnext --enable-redundancy-zones", "the engine dotnext does not support redundancy zones")]
     [InlineData("--engine dotnext --read-lease", "the engine dotnext does not support read leases")]
-    [InlineData("--engine dotnext --redundancy-zones a,b", "the engine dotnext does not support redundancy zones")]
-    [InlineData("--engine dotnext --non-voting-servers 1", "the engine dotnext does not support read replicas")]
     public async Task A_feature_that_an_engine_lacks_is_rejected(string options, string reason)
     {
         string line = await InProcess.FailAsync(

@@ -1,0 +1,208 @@
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.DotNext;
+
+/// <summary>Takes a server from an empty data folder, or from a restart, to a running node. Only its loop uses it.</summary>
+/// <remarks>
+/// A server belongs to a cluster from the first <see cref="PeerHeartbeat"/> for it. While the cluster forms, that carries the
+/// first configuration. A server that stores it is a full member with an empty log, as in Raft, so any majority of the first
+/// servers can elect a leader. A server that joins later only learns which servers may get its vote, and does not campaign
+/// before the log has made it a member.
+/// </remarks>
+internal sealed class NodeBootstrap
+{
+    // The server stores these values for the engine, as the term of its hard state. They mean that it belongs to a
+    // cluster, and that DotNext's own files exist.
+    private const ulong IsMember = 1;
+    private const ulong HasFiles = 2;
+
+    private readonly Queue<LogBatch> _toWrite = new();
+    private readonly ConsensusStart _start;
+    private readonly EngineServices _services;
+    private readonly DotNextEngine _engine;
+    private readonly CommittedConfiguration _committed;
+    private ulong _writing;
+    private ulong _written;
+    private LogEntry? _first;
+
+    // The names for which a server that joins later votes at first.
+    private string[]? _candidates;
+
+    // On the server that has just formed the cluster, until its node starts: the servers that have responded.
+    private HashSet<DiskId>? _firstResponses;
+
+    // The last entry that was known to be committed at the start, and the last one of these that agrees on a skip.
+    private (LogIndex Last, LogIndex Skip)? _replayEnd;
+
+    /// <summary>Starts from the state that the server has on disk.</summary>
+    public NodeBootstrap(ConsensusStart start, EngineServices services, DotNextEngine engine, CommittedConfiguration committed)
+    {
+        (_start, _services, _engine, _committed) = (start, services, engine, committed);
+        _written = _writing = start.Recovered.HardState.Term.Value;
+        if (start.Recovered.Entries is [{ } first, ..])
+        {
+            AdoptFirst(first);
+        }
+
+        if (_written >= HasFiles)
+        {
+            Open(null);
+        }
+    }
+
+    /// <summary>The node, once its files are open.</summary>
+    public DotNextNode? Node { get; private set; }
+
+    /// <summary>Whether the server has never belonged to a cluster.</summary>
+    public bool IsEmpty => _first is null && _writing < HasFiles;
+
+    /// <summary>Whether this server has just formed the cluster, and its node has not started.</summary>
+    public bool IsFirstLeader => _firstResponses is not null;
+
+    /// <summary>The configuration for a heartbeat.</summary>
+    /// <remarks>
+    /// An earlier release formed a cluster of one member, which committed entries alone. There, servers with the first
+    /// configuration and empty logs would be a second majority. The version of the members shows which kind it is.
+    /// </remarks>
+    public LogEntry? ConfigurationToSend => _first is not null && (Node is null || Node.Members.Version == MemberFile.First)
+        ? _first
+        : _committed.IsReplicated ? new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload) : null;
+
+    /// <summary>Whether entries that must be handed out before the server continues are still in the log.</summary>
+    public bool IsReplaying(LogIndex handedOut) => Node is not null && (_replayEnd is not { } end || handedOut < end.Skip);
+
+    /// <summary>Makes this server the first leader. The server asks for that only after it has formed the cluster.</summary>
+    public void BecomeFirstLeader() => _firstResponses = Node is null && _first is not null ? [_start.Disk] : _firstResponses;
+
+    /// <summary>Records that a server has responded to a heartbeat, which proves that its node runs.</summary>
+    public void NoteResponse(DiskId from) => _firstResponses?.Add(from);
+
+    /// <summary>Joins the cluster of the server that has sent a heartbeat, unless this one has a cluster.</summary>
+    public void Join(ServerId from, PeerHeartbeat heartbeat)
+    {
+        if (Node is not null || _first is not null)
+        {
+            return;
+        }
+
+        LogEntry[] toStore = [];
+        if (heartbeat.Configuration is not { } entry)
+        {
+            // The name of a leader that sends no configuration is its address.
+            _candidates = _start.AddressOf(from) is { IsNone: false } address ? [address.Value] : _candidates;
+        }
+        else if (NamedConfiguration.TryDecode(entry.Payload) is not { } configuration)
+        {
+            return;
+        }
+        else if (entry.Index == CommittedConfiguration.FirstIndex && _writing < IsMember)
+        {
+            toStore = [new(entry.Index, new(IsMember), EntryKind.Configuration, configuration.Payload)];
+            AdoptFirst(toStore[0]);
+        }
+        else
+        {
+            _candidates = [.. configuration.Names];
+        }
+
+        if (_writing < IsMember)
+        {
+            Write(IsMember, toStore);
+        }
+
+        OpenIfDue();
+    }
+
+    /// <summary>Returns the next batch for the server's own log, if there is one.</summary>
+    public LogBatch? TakeWrite()
+    {
+        if (Node is not null && _writing < HasFiles)
+        {
+            Write(HasFiles, []);
+        }
+
+        return _toWrite.TryDequeue(out LogBatch batch) ? batch : null;
+    }
+
+    /// <inheritdoc cref="IConsensus.WriteCompleted"/>
+    public void WriteCompleted(ulong sequence)
+    {
+        _written = Math.Max(_written, sequence);
+        OpenIfDue();
+    }
+
+    /// <summary>Creates DotNext's files once the server has stored that it belongs to a cluster.</summary>
+    public void OpenIfDue()
+    {
+        // The first leader waits for a majority, because DotNext would end its term at once without one.
+        if (Node is not null || _written != IsMember || _firstResponses?.Count < _committed.Current.Configuration.Quorum)
+        {
+            return;
+        }
+
+        if (_first is not null)
+        {
+            Open((MemberList.Of(_committed.Current.Names), MemberFile.First));
+        }
+        else if (_candidates is not null)
+        {
+            Open((MemberList.Of([.. _candidates, _services.Address.Value]), MemberFile.Provisional));
+        }
+    }
+
+    /// <summary>Returns true once, when the log has replayed what was known to be committed at the start.</summary>
+    public bool TryEndReplay()
+    {
+        // The node acknowledges nothing before the server knows that it has to open the files after a crash.
+        if (_replayEnd is not null || _written < HasFiles || Node?.Replay is not { IsCompleted: true, Result: true })
+        {
+            return false;
+        }
+
+        _replayEnd = (Node.Entries.HandOver.Last, Node.Entries.HandOver.LastSkip);
+        return true;
+    }
+
+    /// <summary>
+    /// Starts the node when the log has shown its name, and again when a server that was removed is added under another one.
+    /// </summary>
+    public void StartIfDue(DotNextNode node, LogIndex handedOut, bool mayCampaign)
+    {
+        string name = _committed.OwnName ?? _services.Address.Value;
+        if (handedOut >= _replayEnd?.Last
+            && (node.Name is null || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal))))
+        {
+            StartRole role = mayCampaign ? StartRole.Member : StartRole.StandBy;
+            node.Start(name, IsFirstLeader ? StartRole.FirstLeader : role);
+            _firstResponses = null;
+        }
+    }
+
+    private void AdoptFirst(LogEntry first)
+    {
+        _first = first;
+        _committed.Adopt(CommittedConfiguration.FirstIndex, default, first.Payload);
+    }
+
+    private void Open((MemberList, long)? first)
+    {
+        try
+        {
+            Node = new DotNextNode(_services, _start.Options, _start.Disk, _start.Recovered.Snapshot?.Last ?? default, first);
+            _engine.NodeOpened(Node);
+        }
+        catch (Exception e) when (e is ServerFailedException or IOException or UnauthorizedAccessException)
+        {
+            _services.Fail(e as ServerFailedException ?? new($"{_services.Folder} cannot be used: {e.Message}", e));
+        }
+    }
+
+    private void Write(ulong state, LogEntry[] entries)
+    {
+        _writing = state;
+        ReadOnlyMemory<LogEntry>[] slices = entries.Length > 0 ? [entries] : [];
+        _toWrite.Enqueue(new LogBatch(state, null, new HardState(new(state), default), null, slices));
+    }
+}

@@ -1,0 +1,94 @@
+using Microsoft.Extensions.Logging;
+using RaftSim.Raft;
+
+namespace RaftSim.DotNext;
+
+/// <summary>What a server has learned from <see cref="PeerHeartbeat"/>s and their responses. Only its loop uses it.</summary>
+/// <param name="server">The name of the server.</param>
+/// <param name="logger">Gets the warnings.</param>
+/// <param name="electionTimeout">The election timeout.</param>
+internal sealed class PeerTracker(string server, ILogger logger, Duration electionTimeout)
+{
+    // With TLS, a connection takes five round trips, and has two election timeouts.
+    private const int RoundTripsPerTimeout = 3;
+    private const int LeaderlessTimeouts = 5;
+
+    private readonly Dictionary<DiskId, ulong> _levels = [];
+
+    // Since when no leader is known, and the shortest round-trip time to each server since then.
+    private readonly Dictionary<DiskId, Duration> _roundTrips = [];
+    private MonoTime? _leaderlessSince;
+    private bool _hasWarned;
+
+    /// <summary>The latest heartbeat of the leader with the highest term.</summary>
+    public (ServerId From, Term Term, MonoTime At)? LeaderHeartbeat { get; private set; }
+
+    /// <summary>The last server that has reported an election won, before it has committed an entry and leads.</summary>
+    public ServerId Elected { get; private set; }
+
+    /// <summary>Records a heartbeat.</summary>
+    public void NoteHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term ownTerm, MonoTime now)
+    {
+        _levels[message.Disk] = heartbeat.Level;
+        if (heartbeat.LeaderTerm != Term.Zero && !(heartbeat.LeaderTerm < LeaderHeartbeat?.Term))
+        {
+            LeaderHeartbeat = (message.From, heartbeat.LeaderTerm, now);
+        }
+
+        if (heartbeat.ElectedTerm != Term.Zero && heartbeat.ElectedTerm >= ownTerm)
+        {
+            Elected = message.From;
+        }
+    }
+
+    /// <summary>Records a response.</summary>
+    public void NoteResponse(in RaftMessage message, MonoTime now)
+    {
+        (_levels[message.Disk], MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
+        if (sentAt >= _leaderlessSince && sentAt <= now
+            && !(_roundTrips.TryGetValue(message.Disk, out Duration shortest) && shortest < now - sentAt.Value))
+        {
+            _roundTrips[message.Disk] = now - sentAt.Value;
+        }
+    }
+
+    /// <summary>
+    /// Whether all other servers support non-voters. For those that this server has not heard, the configuration has what an
+    /// earlier leader knew.
+    /// </summary>
+    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId own) => configuration.Servers.All(one =>
+        one.Server.Disk == own
+        || (_levels.TryGetValue(one.Server.Disk, out ulong level)
+            ? level >= PeerHeartbeat.NonVoterLevel
+            : configuration.HasNonVoters));
+
+    /// <summary>Forgets the servers that are no longer configured.</summary>
+    public void Retain(NamedConfiguration configuration)
+    {
+        foreach (DiskId disk in _levels.Keys.Where(disk => configuration.NameOf(disk) is null).ToArray())
+        {
+            _levels.Remove(disk);
+        }
+    }
+
+    /// <summary>Warns once in a time without a leader, if the network is too slow for DotNext's elections.</summary>
+    public void WarnIfTooSlow(bool hasLeader, MonoTime now)
+    {
+        if (hasLeader)
+        {
+            (_leaderlessSince, _hasWarned) = (null, false);
+            _roundTrips.Clear();
+            return;
+        }
+
+        _leaderlessSince ??= now;
+        Duration slowest = _roundTrips.Values.DefaultIfEmpty().Max();
+        if (!_hasWarned && now - _leaderlessSince.Value >= electionTimeout * LeaderlessTimeouts
+            && slowest * RoundTripsPerTimeout > electionTimeout)
+        {
+            _hasWarned = true;
+            Duration needed = Duration.Milliseconds((((slowest * RoundTripsPerTimeout).Nanos / 100_000_000) + 1) * 100);
+            EngineLog.RoundTripTooLong(logger, server, slowest.Rounded(), electionTimeout, needed);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+using Microsoft.Extensions.Logging;
+using RaftSim.Runtime;
+
+namespace RaftSim.DotNext;
+
+/// <summary>The log messages of the engine.</summary>
+internal static partial class EngineLog
+{
+    /// <summary>Returns the logger for them.</summary>
+    public static ILogger LoggerOf(EngineServices services) => services.Loggers.CreateLogger<DotNextEngine>();
+
+    [LoggerMessage(1, LogLevel.Warning, "{Server}: {Setting} has no effect on the engine dotnext: {Reason}")]
+    public static partial void IgnoredSetting(ILogger logger, string server, string setting, string reason);
+
+    [LoggerMessage(2, LogLevel.Warning, "{Server} has no leader, and the round-trip time to other servers is {RoundTrip}. "
+        + "With the engine dotnext, raise ElectionTimeout (--election-timeout) from {ElectionTimeout} to at least {Needed} "
+        + "on every server")]
+    public static partial void RoundTripTooLong(
+        ILogger logger, string server, Duration roundTrip, Duration electionTimeout, Duration needed);
+}

@@ -1,0 +1,37 @@
+using DotNext.IO;
+using DotNext.Net.Cluster.Consensus.Raft;
+
+namespace RaftSim.DotNext;
+
+/// <summary>An entry of any kind in memory. DotNext's own type for that cannot hold a list of members.</summary>
+/// <param name="Term">The term.</param>
+/// <param name="Content">The payload.</param>
+internal readonly record struct BufferedEntry(long Term, ReadOnlyMemory<byte> Content) : IInputLogEntry
+{
+    /// <inheritdoc/>
+    public int? CommandId { get; init; }
+
+    /// <inheritdoc/>
+    public bool IsConfiguration { get; init; }
+
+    /// <inheritdoc/>
+    public object? Context { get; init; }
+
+    /// <inheritdoc/>
+    public bool IsReusable => true;
+
+    /// <inheritdoc/>
+    public long? Length => Content.Length;
+
+    /// <inheritdoc/>
+    public bool TryGetMemory(out ReadOnlyMemory<byte> memory)
+    {
+        memory = Content;
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask WriteToAsync<TWriter>(TWriter writer, CancellationToken token)
+        where TWriter : IAsyncBinaryWriter =>
+        writer.WriteAsync(Content, null, token);
+}

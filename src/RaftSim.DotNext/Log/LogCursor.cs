@@ -1,0 +1,88 @@
+using RaftSim.Raft;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// How far the server has been handed the log, and its snapshots: where one may end, and which one it must fetch. Only its loop
+/// uses it.
+/// </summary>
+/// <param name="committed">The committed configuration, which moves with the position.</param>
+internal sealed class LogCursor(CommittedConfiguration committed)
+{
+    private readonly List<LogEntry> _batch = [];
+    private LogPosition _handedOut;
+
+    // The configuration before the entries that were handed out last.
+    private (LogIndex Index, ReadOnlyMemory<byte> Payload) _configurationBefore;
+    private LogPosition? _offered;
+
+    /// <summary>The last entry that the server has been handed.</summary>
+    public LogIndex HandedOut => _handedOut.Index;
+
+    /// <summary>The last entry that the server has applied.</summary>
+    public LogIndex Applied { get; set; }
+
+    /// <summary>The end of the server's latest snapshot.</summary>
+    public LogPosition Snapshot { get; set; }
+
+    /// <summary>Whether the next offer is made even if it repeats the last one.</summary>
+    public bool IsOfferDue { get; set; }
+
+    /// <summary>Moves over the next committed entries, and returns them.</summary>
+    public LogEntry[] Advance(DotNextNode? node)
+    {
+        _batch.Clear();
+        _configurationBefore = (committed.Index, committed.Current.Payload);
+        node?.TakeTo(_batch, Applied);
+        foreach (LogEntry entry in _batch)
+        {
+            _handedOut = new(entry.Index, entry.Term);
+            if (entry.Kind == EntryKind.Configuration)
+            {
+                committed.Adopt(entry.Index, entry.Term, entry.Payload);
+            }
+        }
+
+        return [.. _batch];
+    }
+
+    /// <summary>Moves to the end of a snapshot.</summary>
+    public void Restore(SnapshotHandle snapshot)
+    {
+        Snapshot = _handedOut = snapshot.Last;
+        Applied = snapshot.Last.Index;
+        committed.Adopt(snapshot.ConfigurationIndex, default, snapshot.Configuration);
+    }
+
+    /// <inheritdoc cref="IConsensus.DescribeSnapshot"/>
+    public SnapshotHandle DescribeSnapshot(LogIndex index)
+    {
+        if (index == HandedOut)
+        {
+            return new SnapshotHandle(_handedOut, committed.Index, committed.Current.Payload, Length: 0);
+        }
+
+        int last = _batch.FindIndex(entry => entry.Index == index);
+        Invariant.Require(last >= 0, "a snapshot must end among the entries that were handed out last");
+        int change = _batch.FindLastIndex(last, static entry => entry.Kind == EntryKind.Configuration);
+        (LogIndex at, ReadOnlyMemory<byte> configuration) =
+            change < 0 ? _configurationBefore : (_batch[change].Index, _batch[change].Payload);
+        return new SnapshotHandle(new LogPosition(index, _batch[last].Term), at, configuration, Length: 0);
+    }
+
+    /// <summary>Returns the snapshot that the leader wants this server to fetch from a source, if it is time to.</summary>
+    public SnapshotOffer? TakeOffer(DotNextNode? node, ServerId source)
+    {
+        // A later leader may have sent the entries instead.
+        LogPosition? wanted = node?.Entries.Wanted is { } snapshot && snapshot.Index > HandedOut ? snapshot : null;
+        bool isDue = IsOfferDue || wanted != _offered;
+        IsOfferDue = false;
+        if (!isDue || source.IsNone)
+        {
+            return null;
+        }
+
+        _offered = wanted;
+        return wanted is { } last ? new SnapshotOffer(source, last) : null;
+    }
+}

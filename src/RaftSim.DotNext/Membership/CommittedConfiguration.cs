@@ -1,0 +1,75 @@
+using RaftSim.Raft;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// The latest configuration that the server has been handed, and what is still needed of earlier ones. Only the server's loop
+/// uses it.
+/// </summary>
+/// <param name="own">The data folder of this server.</param>
+internal sealed class CommittedConfiguration(DiskId own)
+{
+    private const int TermsMax = 64;
+
+    // The terms of the latest configurations, by index.
+    private readonly SortedDictionary<LogIndex, Term> _terms = [];
+
+    // The servers of all configurations so far, by name. An earlier release removed a server from the configuration first, so
+    // one that is no longer listed may still be a member.
+    private readonly Dictionary<string, ConfiguredServer> _servers = new(StringComparer.Ordinal);
+
+    /// <summary>The index of the first configuration in the server's own log. In DotNext's log, each has a higher one.</summary>
+    public static LogIndex FirstIndex => new(1);
+
+    /// <summary>The configuration.</summary>
+    public NamedConfiguration Current { get; private set; } = NamedConfiguration.Empty;
+
+    /// <summary>The index of its entry.</summary>
+    public LogIndex Index { get; private set; }
+
+    /// <summary>Whether it comes from DotNext's log, and is not only the one with which the cluster was formed.</summary>
+    public bool IsReplicated => Index > FirstIndex;
+
+    /// <summary>The name of this server in the latest configuration that has it.</summary>
+    public string? OwnName { get; private set; }
+
+    /// <summary>Takes the next configuration.</summary>
+    public void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
+    {
+        (Current, Index) = (NamedConfiguration.Decode(payload), index);
+        OwnName = Current.NameOf(own) ?? OwnName;
+        foreach ((string name, ConfiguredServer server) in Current.Servers)
+        {
+            _servers[name] = server;
+        }
+
+        _terms[index] = term;
+        if (_terms.Count > TermsMax)
+        {
+            _terms.Remove(_terms.Keys.First());
+        }
+    }
+
+    /// <summary>Returns the term of a recent configuration; <see langword="null"/> if none is known at this index.</summary>
+    public Term? TermAt(LogIndex index) => _terms.TryGetValue(index, out Term term) ? term : null;
+
+    /// <summary>Returns where the servers and the members are.</summary>
+    /// <param name="members">The names of the members.</param>
+    /// <param name="addressOf">Decides from which address a configured server counts, as with the built-in engine.</param>
+    /// <param name="ownAddress">The address at which this server runs.</param>
+    public Routes RoutesTo(IEnumerable<string> members, Func<ServerId, ServerAddress> addressOf, ServerAddress ownAddress)
+    {
+        List<Route> routes = [];
+        foreach (string name in Current.Names.Union(members, StringComparer.Ordinal))
+        {
+            if (_servers.TryGetValue(name, out ConfiguredServer server))
+            {
+                ServerAddress moved = Current.NameOf(server.Disk) is null ? default : addressOf(server.Id);
+                routes.Add(new(name, server.Disk, moved.IsNone ? server.Address : moved));
+            }
+        }
+
+        bool hasMoved = OwnName is not null && !_servers[OwnName].Address.IsSameAs(ownAddress);
+        return new(routes, hasMoved ? ownAddress : default);
+    }
+}

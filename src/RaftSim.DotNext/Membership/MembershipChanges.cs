@@ -1,0 +1,195 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.DotNext;
+
+// DotNext's members are the voters. The configuration lists all servers, with their ids and data folders. A vote changes in
+// DotNext first, and the configuration follows.
+//
+// What could break, and why it does not:
+// 1. Two majorities that do not overlap (dissertation §4.1). A list of members differs from the one before by one server. It is
+//    appended only after an entry of this term is committed, and while the node uses the latest list. It is never withdrawn.
+// 2. A server that stops while it is needed for a majority. Its removal is acknowledged when the configuration is committed.
+//    That entry is appended only after the node uses the new members. So a majority of those has stored it, and has learned
+//    with it that the members have changed.
+// 3. A change that the server mistakes for another entry. It gets the index of the configuration at once: the one after the list
+//    of members. Nothing else is appended in between.
+// 4. A leader that fails between both entries. The next one finds the difference, and accepts no other change before it.
+
+/// <summary>Changes the configuration and DotNext's members, for the leader of one term.</summary>
+/// <param name="node">The node.</param>
+/// <param name="committed">The committed configuration.</param>
+/// <param name="term">The term.</param>
+/// <param name="options">The settings.</param>
+internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration committed, Term term, ServerOptions options)
+{
+    private Configuration? _proposed;
+
+    // The list of members that is not in use yet, and the configuration that follows it.
+    private (long Index, NamedConfiguration? Next)? _changing;
+
+    /// <summary>The index of the last configuration that this leader has appended, or has reserved.</summary>
+    public LogIndex LastIndex { get; private set; }
+
+    /// <summary>Whether the members are changing. Nothing may be appended meanwhile.</summary>
+    public bool IsChangingMembers => _changing is not null;
+
+    /// <summary>The configuration that the server has proposed, until it is committed.</summary>
+    public (LogIndex Index, Configuration Configuration)? Proposed =>
+        _proposed is not null && LastIndex > committed.Index ? (LastIndex, _proposed) : null;
+
+    /// <summary>The next change that makes the voters of the configuration equal to the members. Promotions come first.</summary>
+    public ConfigurationChange? Unrecorded
+    {
+        get
+        {
+            if (_changing is not null || LastIndex > committed.Index)
+            {
+                return null;
+            }
+
+            ConfigurationChange? demotion = null;
+            foreach ((string name, ConfiguredServer server) in committed.Current.Servers)
+            {
+                switch (server.Suffrage, Members.Contains(name))
+                {
+                    case (Suffrage.NonVoter, true):
+                        return new(ConfigurationChangeKind.Promote, server.Id) { MayReturn = true };
+                    case (Suffrage.Voter, false):
+                        demotion ??= new(ConfigurationChangeKind.Demote, server.Id) { MayReturn = true };
+                        break;
+                }
+            }
+
+            return demotion;
+        }
+    }
+
+    private MemberList Members => node.Members.List;
+
+    private bool IsIdle => _changing is null && LastIndex <= committed.Index && Members.HasExactly(node.MemberNames);
+
+    // An earlier release removed a server from the configuration first.
+    private string? UnlistedMember => Members.Names.Except(committed.Current.Names, StringComparer.Ordinal).FirstOrDefault();
+
+    /// <summary>
+    /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would take this server's own vote, which
+    /// only another leader can do.
+    /// </summary>
+    public ProposeResult Propose(in ConfigurationChange change, bool hasNonVoters, MonoTime now)
+    {
+        if (!IsIdle || node.Members.Version == MemberFile.First || UnlistedMember is not null)
+        {
+            return ProposeResult.ChangePending;
+        }
+
+        LogIndex at = new((ulong)node.Log.LastEntryIndex + 1);
+        ProposeResult result = ConfigurationRules.Apply(committed.Current.Configuration, change, at, out Configuration changed);
+        if (result != ProposeResult.Accepted)
+        {
+            return result;
+        }
+
+        NamedConfiguration next = committed.Current.Next(changed, hasNonVoters);
+        ConfigurationChange? unrecorded = Unrecorded;
+        if (Members.HasExactly(next.VoterNames) || (unrecorded?.Kind, unrecorded?.Server) == (change.Kind, change.Server))
+        {
+            result = Append(next) ? ProposeResult.Accepted : ProposeResult.NotLeader;
+        }
+        else
+        {
+            result = unrecorded is null ? ChangeVote(next, now) : ProposeResult.ChangePending;
+        }
+
+        // A new vote shows only when it counts, so that the configuration never promises more than the cluster can survive.
+        _proposed = result == ProposeResult.Accepted && change.Kind != ConfigurationChangeKind.Promote ? changed : null;
+        return result;
+    }
+
+    /// <summary>Appends the configuration that waits for a change of the members, if the node now uses those.</summary>
+    public void Advance()
+    {
+        if (_changing is not var (index, next) || node.Members.Version < index || !Members.HasExactly(node.MemberNames))
+        {
+            return;
+        }
+
+        LogIndex appended = next is null ? default : node.Append(EntryKind.Configuration, next.Payload, term);
+        Invariant.Require(appended == LogIndex.Zero || appended == LastIndex, "the configuration must get its reserved index");
+        _changing = next is null || appended == LastIndex ? null : _changing;
+    }
+
+    /// <summary>
+    /// Begins the next change that the engine needs for itself. Returns false if that is the removal of this server, which only
+    /// another leader can do.
+    /// </summary>
+    public bool Reconcile(bool hasNonVoters)
+    {
+        if (!IsIdle)
+        {
+            return true;
+        }
+
+        NamedConfiguration current = committed.Current;
+        if (!committed.IsReplicated || current.HasNonVoters != hasNonVoters)
+        {
+            Append(current.Next(current.Configuration, hasNonVoters));
+        }
+        else if (node.Members.Version == MemberFile.First)
+        {
+            // Servers that join later learn the members from the log.
+            ChangeMembers(Members, null);
+        }
+        else if (UnlistedMember is { } unlisted)
+        {
+            if (string.Equals(unlisted, node.Name, StringComparison.Ordinal))
+            {
+                return false;
+            }
+
+            ChangeMembers(MemberList.Of(Members.Names.Except([unlisted], StringComparer.Ordinal)), current);
+        }
+
+        return true;
+    }
+
+    private ProposeResult ChangeVote(NamedConfiguration next, MonoTime now)
+    {
+        MemberList voters = MemberList.Of(next.VoterNames);
+        if (!voters.Contains(node.Name!))
+        {
+            return ProposeResult.TransferInProgress;
+        }
+
+        if (voters.Names.FirstOrDefault(name => !Members.Contains(name)) is { } promoted && !IsCaughtUp(promoted, now))
+        {
+            return ProposeResult.NotCaughtUp;
+        }
+
+        return ChangeMembers(voters, next) ? ProposeResult.Accepted : ProposeResult.NotLeader;
+    }
+
+    // Dissertation §4.2.1: commits would wait for a voter that is far behind. A non-voter gets only committed entries.
+    private bool IsCaughtUp(string name, MonoTime now) =>
+        node.ContactOf(name) is { Match: > 0, AnsweredAt: { } answered } contact && now - answered <= options.ElectionTimeout
+        && (ulong)Math.Max(0, node.Log.LastCommittedEntryIndex - contact.Match) <= options.PromoteLagMax;
+
+    private bool Append(NamedConfiguration next)
+    {
+        (LastIndex, _proposed) = (node.Append(EntryKind.Configuration, next.Payload, term), null);
+        return LastIndex != LogIndex.Zero;
+    }
+
+    private bool ChangeMembers(MemberList members, NamedConfiguration? next)
+    {
+        LogIndex index = node.AppendMembers(members, term);
+        if (index == LogIndex.Zero)
+        {
+            return false;
+        }
+
+        _changing = ((long)index.Value, next);
+        (LastIndex, _proposed) = (next is null ? LastIndex : index.Next, null);
+        return true;
+    }
+}

@@ -1,0 +1,44 @@
+using System.Net;
+using DotNext.Net.Cluster.Consensus.Raft;
+using DotNext.Net.Cluster.Consensus.Raft.Membership;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+using RaftSim.Server;
+
+namespace RaftSim.DotNext;
+
+/// <summary>Translates the settings of a server for DotNext.</summary>
+/// <param name="options">The settings.</param>
+/// <param name="connections">The connections to the other servers.</param>
+/// <param name="loggers">Creates loggers.</param>
+internal sealed class NodeSettings(ServerOptions options, StreamConnections connections, ILoggerFactory loggers)
+{
+    /// <summary>The time between two messages to a follower.</summary>
+    public TimeSpan HeartbeatInterval => options.HeartbeatInterval.ToTimeSpan();
+
+    /// <summary>Returns the configuration of a node.</summary>
+    /// <param name="name">The name by which the members know this server.</param>
+    /// <param name="members">Stores the members.</param>
+    /// <param name="standsBy">Whether the node starts in standby.</param>
+    /// <param name="listens">Whether the node accepts the server's incoming connections.</param>
+    public RaftCluster.NodeConfiguration For(
+        string name, IClusterConfigurationStorage<EndPoint> members, bool standsBy, bool listens)
+    {
+        Duration timeout = options.ElectionTimeout;
+        IConnectionListenerFactory listener = listens ? connections : new ConnectionListener(static _ => { });
+        return new RaftCluster.CustomTransportConfiguration(MemberList.EndPointOf(name), listener, connections)
+        {
+            ConfigurationStorage = members,
+            ColdStart = false,
+            Standby = standsBy,
+            LowerElectionTimeout = (int)(timeout.Nanos / 1_000_000),
+            UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
+            HeartbeatThreshold = (double)options.HeartbeatInterval.Nanos / timeout.Nanos,
+
+            // DotNext has one limit for requests of every size. The connections have shorter ones, which depend on the size.
+            RequestTimeout = 2 * connections.Timeouts.ResponseTo((long)options.AppendBytesMax + Limits.CommandBytesMax),
+            ConnectTimeout = connections.Timeouts.ConnectWait,
+            LoggerFactory = new QuietLoggers(loggers),
+        };
+    }
+}

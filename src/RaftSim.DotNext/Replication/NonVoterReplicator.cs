@@ -1,0 +1,105 @@
+using DotNext.IO.Log;
+using DotNext.Net.Cluster;
+using DotNext.Net.Cluster.Consensus.Raft;
+
+namespace RaftSim.DotNext;
+
+// What could break, and why it does not:
+// 1. A commit that counts a non-voter. DotNext and GatedLog count only members, and never see these responses.
+// 2. A deposed leader that overwrites entries. It sends only committed entries, which every later leader has, too.
+// 3. A non-voter with a higher term, which would reject every message. The leader adopts that term, as for a member.
+
+/// <summary>Sends the committed log to one server without a vote, for one term. DotNext replicates only to members.</summary>
+internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
+{
+    private readonly DotNextNode _node;
+    private readonly long _term;
+    private IRaftClusterMember? _client;
+
+    // The message in progress: the entry before its first one, and the commit index.
+    private (long PreviousIndex, long PreviousTerm, long Commit) _message;
+    private long _confirmed;
+
+    /// <summary>Prepares the replication.</summary>
+    public NonVoterReplicator(DotNextNode node, long term, Func<MonoTime> clock)
+    {
+        (_node, _term) = (node, term);
+        Contact = new(term, () => _confirmed, clock);
+    }
+
+    /// <summary>What the server has confirmed.</summary>
+    public MemberContact Contact { get; }
+
+    private GatedLog Log => _node.Log;
+
+    private long CommitIndex => Log.Disabled.HasFlag(LogGuards.CommittedOnly) ? Log.LastEntryIndex : Log.LastCommittedEntryIndex;
+
+    /// <summary>Replicates until it is cancelled, or the server reports a higher term.</summary>
+    public async Task RunAsync(IRaftClusterMember client, TimeSpan heartbeat, CancellationToken token)
+    {
+        _client = client;
+        long next = CommitIndex + 1;
+        Task committed = Task.CompletedTask;
+        while (!token.IsCancellationRequested)
+        {
+            Result<ReplicationStatus>? response = await TrySendAsync(next, token).ConfigureAwait(false);
+            if (response?.Term > _term)
+            {
+                await _node.ObserveTermAsync(response.Value.Term).ConfigureAwait(false);
+                return;
+            }
+
+            if (response is not { Value.LastIndex: long last } || (_confirmed == 0 && next == 1))
+            {
+                await Task.Delay(heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
+            }
+
+            // After a rejection, the leader goes back until the logs match (dissertation §3.5).
+            Contact.ReportHeartbeat();
+            next = _confirmed > 0 ? _confirmed + 1 : Math.Min(next - 1, last + 1);
+            if (next > CommitIndex)
+            {
+                committed = committed.IsCompleted ? Log.WaitForApplyAsync(next, token).AsTask() : committed;
+                await committed.WaitAsync(heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<Result<ReplicationStatus>> ReadAsync<TEntry, TList>(
+        TList entries, long? snapshotIndex, CancellationToken token)
+        where TEntry : IRaftLogEntry
+        where TList : IReadOnlyList<TEntry>
+    {
+        if (snapshotIndex is not { } end)
+        {
+            return await _client!.AppendEntriesAsync<TEntry, TList>(
+                _term, entries, _message.PreviousIndex, _message.PreviousTerm, _message.Commit, token).ConfigureAwait(false);
+        }
+
+        (MemberList members, long version) = _node.Members.Current;
+        Result<HeartbeatResult> response =
+            await _client!.InstallSnapshotAsync(_term, entries[0], end, members, version, token).ConfigureAwait(false);
+        return new() { Term = response.Term, Value = new() { Result = response.Value, LastIndex = end } };
+    }
+
+    // Returns null if the server has not responded.
+    private async Task<Result<ReplicationStatus>?> TrySendAsync(long next, CancellationToken token)
+    {
+        try
+        {
+            long[] terms =
+                next > 1 ? await Log.ReadAsync(TermsOf.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
+            _message = (next - 1, terms[0], CommitIndex);
+            SentEntries sent = new(this, _term, Log.Limits);
+            Result<ReplicationStatus> response = await Log.SendAsync(sent, next, _message.Commit, token).ConfigureAwait(false);
+            _confirmed = sent.Confirmed;
+            return response;
+        }
+        catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

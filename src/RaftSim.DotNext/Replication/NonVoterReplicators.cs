@@ -1,0 +1,69 @@
+using RaftSim.Runtime;
+
+namespace RaftSim.DotNext;
+
+/// <summary>Runs a <see cref="NonVoterReplicator"/> for each server without a vote. Only the server's loop uses it.</summary>
+/// <param name="node">The node.</param>
+/// <param name="settings">The settings for DotNext.</param>
+/// <param name="services">The services that the server provides.</param>
+internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings settings, EngineServices services) : IAsyncDisposable
+{
+    private readonly Dictionary<Target, (NonVoterReplicator Replicator, CancellationTokenSource Stop)> _running = [];
+
+    // Includes those that are stopping, because the log must outlive their reads.
+    private readonly List<Task> _tasks = [];
+
+    /// <summary>Starts and stops replicators, so that exactly these servers have one.</summary>
+    public void Update(long term, IEnumerable<(string Name, DiskId Disk)> servers)
+    {
+        Target[] wanted = [.. servers.Select(server => new Target(term, server.Name, server.Disk))];
+        foreach (Target target in _running.Keys.Except(wanted).ToArray())
+        {
+            using CancellationTokenSource stop = _running[target].Stop;
+            _running.Remove(target);
+            stop.Cancel();
+        }
+
+        _tasks.RemoveAll(static task => task.IsCompleted);
+        foreach (Target target in wanted.Where(target => !_running.ContainsKey(target)))
+        {
+            (NonVoterReplicator replicator, CancellationTokenSource stop) =
+                _running[target] = (new(node, term, services.Clock), new());
+            (string ownName, CancellationToken token) = (node.Name!, stop.Token);
+            _tasks.Add(Task.Run(() => RunAsync(replicator, ownName, target.Name, token), CancellationToken.None));
+        }
+    }
+
+    /// <summary>Returns what a server has confirmed; <see langword="null"/> if it has no replicator.</summary>
+    public MemberContact? ContactOf(string name) =>
+        _running.FirstOrDefault(one => string.Equals(one.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Contact;
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        Update(0, []);
+        await Task.WhenAll(_tasks).ConfigureAwait(false);
+    }
+
+    private async Task RunAsync(NonVoterReplicator replicator, string ownName, string name, CancellationToken token)
+    {
+        try
+        {
+            RpcClient client = new(settings, ownName, name);
+            await using (client.ConfigureAwait(false))
+            {
+                await replicator.RunAsync(await client.OpenAsync(token).ConfigureAwait(false), settings.HeartbeatInterval, token)
+                    .ConfigureAwait(false);
+            }
+        }
+        catch (Exception e)
+        {
+            if (!token.IsCancellationRequested)
+            {
+                services.Fail(e);
+            }
+        }
+    }
+
+    private readonly record struct Target(long Term, string Name, DiskId Disk);
+}

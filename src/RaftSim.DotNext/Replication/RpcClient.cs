@@ -1,0 +1,62 @@
+using System.Net;
+using DotNext.IO;
+using DotNext.Net.Cluster.Consensus.Raft;
+using DotNext.Net.Cluster.Consensus.Raft.Membership;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// DotNext's client for a server that is no member. DotNext creates clients only for members, so this one belongs to a second
+/// node. That node lists only this server, accepts no connections, and does nothing by itself.
+/// </summary>
+internal sealed class RpcClient : IAsyncDisposable
+{
+    private readonly ConsensusOnlyState _state = new();
+    private readonly RaftCluster _idle;
+
+    /// <summary>Prepares the client.</summary>
+    /// <param name="settings">Creates the configuration of a node.</param>
+    /// <param name="ownName">The name under which requests are sent.</param>
+    /// <param name="name">The name of the server.</param>
+    public RpcClient(NodeSettings settings, string ownName, string name) =>
+        _idle = new(settings.For(ownName, new FixedMembers(MemberList.Of([name])), standsBy: true, listens: false))
+        {
+            AuditTrail = _state,
+        };
+
+    /// <summary>Returns the client. It connects with its first request.</summary>
+    public async Task<IRaftClusterMember> OpenAsync(CancellationToken token)
+    {
+        await _idle.StartAsync(token).ConfigureAwait(false);
+        return _idle.Members.Single();
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _idle.DisposeAsync().ConfigureAwait(false);
+        _state.Dispose();
+    }
+
+    private sealed class FixedMembers(MemberList list) : IClusterConfigurationStorage<EndPoint>
+    {
+        public event Func<IClusterConfiguration<EndPoint>, CancellationToken, ValueTask>? ConfigurationChanged
+        {
+            add { }
+            remove { }
+        }
+
+        public void Dispose()
+        {
+        }
+
+        ValueTask<bool> IClusterConfigurationStorage.SaveConfigurationAsync<TConfiguration>(
+            TConfiguration configuration, long configurationVersion, CancellationToken token) => new(false);
+
+        ValueTask<(IDataTransferObject Configuration, long Version)> IClusterConfigurationStorage.LoadConfigurationAsync(
+            CancellationToken token) => new((list, 0));
+
+        ValueTask<IClusterConfiguration<EndPoint>> IClusterConfigurationStorage<EndPoint>.LoadConfigurationAsync(
+            CancellationToken token) => new(list);
+    }
+}

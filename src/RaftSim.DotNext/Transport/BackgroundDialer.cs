@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Continues to connect after DotNext has stopped waiting, and keeps the connection for its next attempt. Otherwise no connection
+/// would ever be completed over a long distance. Thread-safe.
+/// </summary>
+/// <typeparam name="TKey">Identifies connections that can replace each other.</typeparam>
+/// <param name="timeout">The time for a connection. One that no caller takes is closed after twice this time.</param>
+internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
+    where TKey : notnull
+{
+    private readonly ConcurrentDictionary<TKey, Task<Stream>> _abandoned = new();
+    private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Returns a connection from an earlier attempt, or from a new one.</summary>
+    public async Task<Stream> ConnectAsync(TKey key, Func<CancellationToken, Task<Stream>> dial, CancellationToken token)
+    {
+        Task<Stream> attempt =
+            _abandoned.TryRemove(key, out Task<Stream>? earlier) && earlier is { IsFaulted: false, IsCanceled: false }
+                ? earlier
+                : DialAsync(dial);
+        try
+        {
+            return await attempt.WaitAsync(token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (token.IsCancellationRequested)
+        {
+            _ = KeepAsync(key, attempt);
+            throw;
+        }
+    }
+
+    /// <summary>Closes the connections that no caller has taken, each as soon as its attempt has ended.</summary>
+    public void Dispose() => _disposed.TrySetResult();
+
+    private async Task<Stream> DialAsync(Func<CancellationToken, Task<Stream>> dial)
+    {
+        using CancellationTokenSource limit = new(timeout);
+        return await dial(limit.Token).ConfigureAwait(false);
+    }
+
+    private async Task KeepAsync(TKey key, Task<Stream> attempt)
+    {
+        bool isKept = _abandoned.TryAdd(key, attempt);
+        await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (isKept && attempt.IsCompletedSuccessfully)
+        {
+            await _disposed.Task.WaitAsync(timeout * 2).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        bool isUnused = !isKept || _abandoned.TryRemove(new(key, attempt));
+        if (isUnused && attempt.IsCompletedSuccessfully)
+        {
+            await (await attempt.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,44 @@
+using System.Net;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+
+namespace RaftSim.DotNext;
+
+/// <summary>Queues incoming connections until DotNext accepts them.</summary>
+/// <param name="listening">Called with this listener when DotNext binds it, and with <see langword="null"/> at the end.</param>
+internal sealed class ConnectionListener(Action<ConnectionListener?> listening) : IConnectionListener, IConnectionListenerFactory
+{
+    private readonly Channel<ConnectionContext> _connections = Channel.CreateUnbounded<ConnectionContext>();
+
+    /// <inheritdoc/>
+    public EndPoint EndPoint { get; private set; } = new IPEndPoint(IPAddress.None, 0);
+
+    /// <summary>Queues a connection. Returns false if DotNext no longer listens.</summary>
+    public bool TryAdd(ConnectionContext connection) => _connections.Writer.TryWrite(connection);
+
+    /// <inheritdoc/>
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        EndPoint = endpoint;
+        listening(this);
+        return ValueTask.FromResult<IConnectionListener>(this);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
+        await _connections.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
+        && _connections.Reader.TryRead(out ConnectionContext? connection)
+            ? connection
+            : null;
+
+    /// <inheritdoc/>
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        listening(null);
+        _connections.Writer.TryComplete();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => UnbindAsync();
+}

@@ -1,0 +1,106 @@
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Fails a connection on which a request takes too long. Requests and responses alternate, and responses are small. So a client
+/// allows time for each byte of its request, and a server for each pause until it responds.
+/// </summary>
+/// <param name="inner">The connection.</param>
+/// <param name="timeouts">The limits.</param>
+/// <param name="isClient">Whether this end sends the requests.</param>
+internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool isClient) : Stream
+{
+    private readonly CancellationTokenSource _deadline = new();
+    private long _requestBytes;
+
+    /// <summary>Cancelled when a limit has expired.</summary>
+    public CancellationToken Expired => _deadline.Token;
+
+    /// <inheritdoc/>
+    public override bool CanRead => true;
+
+    /// <inheritdoc/>
+    public override bool CanSeek => false;
+
+    /// <inheritdoc/>
+    public override bool CanWrite => true;
+
+    /// <inheritdoc/>
+    public override long Length => inner.Length;
+
+    /// <inheritdoc/>
+    public override long Position
+    {
+        get => inner.Position;
+        set => inner.Position = value;
+    }
+
+    /// <inheritdoc/>
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
+        int count;
+        try
+        {
+            count = await inner.ReadAsync(buffer, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e)
+        {
+            throw Translate(e, cancellationToken);
+        }
+
+        _requestBytes = 0;
+        _deadline.CancelAfter(isClient ? Timeout.InfiniteTimeSpan : timeouts.Response);
+        return count;
+    }
+
+    /// <inheritdoc/>
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        _requestBytes += buffer.Length;
+        _deadline.CancelAfter(isClient ? timeouts.ResponseTo(_requestBytes) : Timeout.InfiniteTimeSpan);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
+        try
+        {
+            await inner.WriteAsync(buffer, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e)
+        {
+            throw Translate(e, cancellationToken);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    public override void Flush() => inner.Flush();
+
+    /// <inheritdoc/>
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("only asynchronous");
+
+    /// <inheritdoc/>
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("only asynchronous");
+
+    /// <inheritdoc/>
+    public override long Seek(long offset, SeekOrigin origin) => inner.Seek(offset, origin);
+
+    /// <inheritdoc/>
+    public override void SetLength(long value) => inner.SetLength(value);
+
+    /// <inheritdoc/>
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            inner.Dispose();
+            _deadline.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    // DotNext recognizes its own cancellations by their token.
+    private static Exception Translate(OperationCanceledException e, CancellationToken token) => token.IsCancellationRequested
+        ? new OperationCanceledException(e.Message, e, token)
+        : new IOException("the request has timed out", e);
+}

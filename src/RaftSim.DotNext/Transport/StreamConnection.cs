@@ -1,0 +1,50 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace RaftSim.DotNext;
+
+/// <summary>Uses a stream as a connection.</summary>
+internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
+{
+    private readonly Stream _stream;
+
+    public StreamConnection(DeadlineStream stream)
+    {
+        _stream = stream;
+
+        // This also ends the handling of a request, which holds a lock that votes need.
+        ConnectionClosed = stream.Expired;
+        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
+        Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
+        Transport = this;
+    }
+
+    /// <inheritdoc/>
+    public PipeReader Input { get; }
+
+    /// <inheritdoc/>
+    public PipeWriter Output { get; }
+
+    /// <inheritdoc/>
+    public override string ConnectionId { get; set; } = "";
+
+    /// <inheritdoc/>
+    public override IFeatureCollection Features { get; } = new FeatureCollection();
+
+    /// <inheritdoc/>
+    public override IDictionary<object, object?> Items { get; set; } = new Dictionary<object, object?>();
+
+    /// <inheritdoc/>
+    public override IDuplexPipe Transport { get; set; }
+
+    /// <inheritdoc/>
+    public override void Abort(ConnectionAbortedException abortReason) => _stream.Dispose();
+
+    /// <inheritdoc/>
+    public override async ValueTask DisposeAsync()
+    {
+        await _stream.DisposeAsync().ConfigureAwait(false);
+        await base.DisposeAsync().ConfigureAwait(false);
+    }
+}

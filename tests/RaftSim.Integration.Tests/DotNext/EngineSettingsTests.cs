@@ -1,0 +1,84 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using Microsoft.Extensions.Logging;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests that DotNext honours a setting of the built-in engine, or that a warning names it.</summary>
+public sealed class EngineSettingsTests
+{
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Commands_beyond_UncommittedEntriesMax_are_refused(string engine)
+    {
+        using Gate apply = new();
+        await using LocalCluster cluster = await Quick.StartAsync(
+            1, null, new(), _ => new StubStateMachine { OnApply = (_, _) => apply.Pass() }, static options =>
+            {
+                Quick.NoRequestTimeout(options);
+                options.UncommittedEntriesMax = 5;
+            },
+            engine);
+        LocalServer leader = (await Quick.SettledAsync(cluster)).Leader;
+        Task<ServerReply>[] replies = [.. Enumerable.Range(0, 6).Select(_ => leader.RequestAsync(SumMachine.Add(1)))];
+
+        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].WaitAsync(Quick.SafetyNet)).Kind);
+        apply.Open();
+        ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(Quick.SafetyNet);
+        Assert.All(accepted, static reply => Assert.IsType<CommandReply>(reply));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(nameof(RaftServerOptions.InflightAppendsMax))]
+    [InlineData(nameof(RaftServerOptions.TrailingBytes))]
+    public async Task A_setting_without_effect_is_named_once(string? setting)
+    {
+        ListeningLogger logger = new();
+        using ILoggerFactory loggers = new LoggerFactory([logger.AsProvider()]);
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            Servers = 1,
+            Loggers = loggers,
+            Configure = options =>
+            {
+                Quick.Defaults(Engines.DotNext)(options);
+                options.InflightAppendsMax += setting is nameof(options.InflightAppendsMax) ? 1 : 0;
+                options.TrailingBytes += setting is nameof(options.TrailingBytes) ? 1 : 0;
+            },
+        });
+        await using (cluster)
+        {
+            await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+            await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        }
+
+        Assert.Equal(
+            setting is null ? [] : [$"Warning: s1: {setting}"],
+            logger.Lines.Select(static line => line.Split(" has no effect on the engine dotnext"))
+                .Where(static parts => parts.Length > 1).Select(static parts => parts[0]));
+    }
+
+    // A missing method would otherwise show only as a failed election.
+    [Fact]
+    public void DotNext_still_has_the_private_methods_that_are_called()
+    {
+        MethodInfo[] accessors = typeof(PrivateLogMethods).GetMethods(BindingFlags.Public | BindingFlags.Static);
+        Assert.Equal(3, accessors.Length);
+        Assert.All(accessors, static accessor =>
+        {
+            string name = accessor.GetCustomAttribute<UnsafeAccessorAttribute>()!.Name!;
+            Type[] parameters = [.. accessor.GetParameters().Skip(1).Select(static one => one.ParameterType)];
+            MethodInfo? found = typeof(WriteAheadLog).GetMethod(name, BindingFlags.NonPublic | BindingFlags.Instance, parameters);
+            Assert.True(
+                found?.ReturnType == accessor.ReturnType,
+                $"this version of DotNext has no {name} with that signature: adapt {nameof(PrivateLogMethods)}");
+        });
+    }
+}

@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+using DotNext.Net.Cluster.Consensus.Raft;
+using RaftSim.Autopilot;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests what only DotNext needs for servers without a vote. <see cref="AutopilotPolicyTests"/> has the rules.</summary>
+public sealed class NonVoterTests
+{
+    // A leader of an earlier release would give a vote to every server.
+    [Fact]
+    public async Task Read_replicas_and_zones_wait_until_every_server_supports_them()
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(hub: new(), configure: static options =>
+        {
+            Quick.KeepDeadServers(options);
+            options.Engine = options.Name is "s3" ? new DotNextEngine { ProtocolLevel = 0 } : new DotNextEngine();
+            options.Meta[ServerTraits.NonVoterTag] = options.Name is "s4" ? "1" : "";
+        });
+        ConcurrentQueue<string> events = [];
+        using IDisposable subscription = cluster.Subscribe((_, raised) => events.Enqueue(raised.Text));
+        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+
+        await cluster.AddServerAsync();
+        AutopilotConfig zoned = leader.Options.InitialAutopilot with { EnableRedundancyZones = true };
+        await Quick.RetryAsync(
+            () => leader.RequestAsync(new SetAutopilotConfigRequest(zoned, null)), static reply => reply is ErrorReply);
+
+        await ReportedAsync("is a read replica, and is not admitted until every server supports non-voters");
+        await ReportedAsync("EnableRedundancyZones has no effect until every server supports non-voters");
+        Assert.Equal(3, (await Quick.HealthAsync(cluster, leader, static _ => true)).Servers.Count);
+
+        LocalServer old = cluster.Servers[2];
+        await old.KillAsync();
+        old.Options.Engine = new DotNextEngine();
+        await old.StartAsync();
+        await Quick.HealthAsync(cluster, old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
+
+        Task ReportedAsync(string text) =>
+            Quick.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
+    }
+
+    // A former voter may have campaigned before it lost its vote.
+    [Fact]
+    public async Task A_non_voter_with_a_higher_term_gets_the_log_again()
+    {
+        ConcurrentDictionary<string, DotNextNode> nodes = new();
+        await using LocalCluster cluster = await Quick.StartAsync(1, null, new(), static _ => new SumMachine(), options =>
+        {
+            options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
+            options.Meta[ServerTraits.NonVoterTag] = options.Name is "s2" ? "1" : "";
+        });
+        LocalServer replica = await cluster.AddServerAsync();
+        await Quick.HealthAsync(cluster, cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
+
+        await ((IPersistentState)nodes["s2"].Log).UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
+
+        LogIndex last = await Quick.AddAsync(cluster.Servers[0], times: 3);
+        await Quick.UntilAsync(cluster, () => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
+    }
+}
