@@ -13,10 +13,10 @@ internal static class StorageInspection
     public static int Run(StoredLog log, string? entries, bool asJson, Terminal terminal)
     {
         (ulong First, ulong Last)? range = entries is null ? null : RangeOf(entries);
-        using DataFolder folder = DataFolder.OpenToRead(log.Folder);
+        using DataFolder folder = log.OpenToRead();
         (LogReading reading, LogContents contents) = log.Read(folder);
         IReadOnlyList<LogEntry>? listed = range is { } wanted ? Listed(reading, wanted, entries!) : null;
-        StoredLogView view = new(log.Folder, reading, contents, listed);
+        StoredLogView view = new(log, reading, contents, listed);
         if (asJson)
         {
             terminal.Out.WriteLine(StoredLogJson.Of(view));
@@ -57,12 +57,12 @@ internal static class StorageInspection
 }
 
 /// <summary>The parts of a log that are shown.</summary>
-/// <param name="Folder">The full path of the log's folder.</param>
+/// <param name="Log">The log.</param>
 /// <param name="Reading">The segments, snapshot and state that were read.</param>
 /// <param name="Contents">The meaning of what was read.</param>
 /// <param name="Listed">The entries to list, or <see langword="null"/> if none were requested.</param>
 internal sealed record StoredLogView(
-    string Folder, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)
+    StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)
 {
     /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
     public LogIndex First => Reading.State.LogStart.Index is var start && start < Reading.State.LastIndex ? start.Next : default;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
+using RaftSim.DotNext;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -41,17 +42,26 @@ internal static class StorageRecovery
 
         // From here on no other process can change the folder, so the recovery is written to the same state that it was
         // planned for.
-        using DataFolder folder = DataFolder.OpenToAppend(log.Folder);
+        using DataFolder folder = log.OpenToAppend();
         (LogReading reading, LogContents contents) = log.Read(folder);
         IEnumerable<string> items = peers.Split(',', StringSplitOptions.TrimEntries)
             .Select(item => WithAddress(item, contents.Configuration, reading.Id, log.Folder, rule => Wrong(peers, rule)));
         IReadOnlyList<ListedPeer> listed = PeerList.Parse(string.Join(',', items), rule => Wrong(peers, rule));
         Prng prng = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        MembershipRecovery plan =
-            MembershipRecovery.Plan(reading, [.. listed.Select(peer => peer.Address)], prng, out string problem)
-            ?? throw Wrong(peers, problem);
-        Explain(plan, listed, log.Folder, terminal.Out);
-        foreach (string note in StorageVerification.Notes(reading, contents))
+        ServerAddress[] addresses = [.. listed.Select(peer => peer.Address)];
+        OfflineRecovery? dotNext = log.DotNext is { } offline
+            ? OfflineRecovery.Prepare(offline, addresses, prng, out string refusal) ?? throw Wrong(peers, refusal)
+            : null;
+        MembershipRecovery plan = dotNext?.Plan
+            ?? (MembershipRecovery.Plan(reading, addresses, prng, out string problem) ?? throw Wrong(peers, problem));
+        Explain(plan, contents.Last.Index, listed, log.Folder, terminal.Out);
+        if (dotNext?.IsMajority ?? plan.IsMajority)
+        {
+            terminal.Out.WriteLine("note: these servers are a majority of the voters: started together, they should elect a "
+                + "leader without a recovery. Continue only if they do not.");
+        }
+
+        foreach (string note in StorageVerification.Notes(log, reading, contents).Concat(dotNext?.Notes ?? []))
         {
             terminal.Out.WriteLine($"note: {note}");
         }
@@ -61,7 +71,15 @@ internal static class StorageRecovery
             throw new UsageException($"the answer is not {reading.Id}: nothing was changed");
         }
 
-        folder.Append(reading, plan.Batch);
+        if (dotNext is null)
+        {
+            folder.Append(reading, plan.Batch);
+        }
+        else
+        {
+            dotNext.WriteAsync().GetAwaiter().GetResult();
+        }
+
         terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
             + "others, empty their folders and list all servers in --peers.");
         return 0;
@@ -109,7 +127,7 @@ internal static class StorageRecovery
     }
 
     private static void Explain(
-        MembershipRecovery plan, IReadOnlyList<ListedPeer> listed, string folder, TextWriter output)
+        MembershipRecovery plan, LogIndex last, IReadOnlyList<ListedPeer> listed, string folder, TextWriter output)
     {
         output.WriteLine($"The folder {folder} belongs to server {plan.Self.Id} at {plan.Self.Address}.");
         if (plan.After.TryFind(plan.Self.Id, out ConfiguredServer self) && self.Address != plan.Self.Address)
@@ -117,7 +135,7 @@ internal static class StorageRecovery
             output.WriteLine($"It moves to {self.Address}.");
         }
 
-        output.WriteLine($"Its log ends at entry {plan.Index.Previous}, its term is {plan.TermBefore}.");
+        output.WriteLine($"Its log ends at entry {last}, its term is {plan.TermBefore}.");
         output.WriteLine($"Entry {plan.Index} of term {plan.Term}, far higher than any term so far, will replace the membership "
             + $"of entry {plan.BeforeIndex}:");
         List<string[]> rows = [["Server", "Address", "Name", "Now", "Then"]];
@@ -136,10 +154,5 @@ internal static class StorageRecovery
         Columns.Print(output, "  ", rows);
         output.WriteLine();
         output.WriteLine(Price);
-        if (plan.IsMajority)
-        {
-            output.WriteLine("note: these servers are a majority of the voters: started together, they should elect a leader "
-                + "without a recovery. Continue only if they do not.");
-        }
     }
 }

@@ -15,7 +15,7 @@ internal static class StorageVerification
         long startedAt = terminal.Time.GetTimestamp();
         (LogReading reading, LogContents contents) = log.Read();
         TimeSpan took = terminal.Time.GetElapsedTime(startedAt);
-        foreach (string note in Notes(reading, contents))
+        foreach (string note in Notes(log, reading, contents))
         {
             terminal.Out.WriteLine($"note: {note}");
         }
@@ -37,12 +37,17 @@ internal static class StorageVerification
     /// Describes everything in a folder that a server repairs automatically at its start, without losing anything, and what
     /// only the server can check.
     /// </summary>
-    public static IEnumerable<string> Notes(LogReading reading, LogContents contents)
+    public static IEnumerable<string> Notes(StoredLog log, LogReading reading, LogContents contents)
     {
         if (contents.HasStateOnDisk && reading.Snapshot is { } stub)
         {
             yield return $"{stub.File}: it is a stub, because the state machine keeps the state on disk; only the server can "
                 + $"check that this state reaches index {stub.Snapshot.Last.Index}";
+        }
+
+        foreach (string note in log.DotNext?.Notes ?? [])
+        {
+            yield return note;
         }
 
         foreach (LogSegment segment in reading.Segments)

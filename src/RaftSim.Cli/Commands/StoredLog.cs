@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.DotNext;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Storage;
@@ -14,6 +15,7 @@ internal sealed class StoredLog
 
     private readonly Terminal _terminal;
     private readonly string _given;
+    private readonly bool _isDotNext;
     private long _toldAt;
 
     /// <summary>Takes the path of the folder as the user typed it.</summary>
@@ -28,10 +30,29 @@ internal sealed class StoredLog
         _given = folder;
         Folder = OptionFile.PathOf(folder, terminal.Folder);
         _toldAt = terminal.Time.GetTimestamp();
+        _isDotNext = OfflineLog.IsIn(Folder);
+
+        // That subdirectory looks like a data directory of the built-in engine, but has none of the cluster's entries.
+        if (new DirectoryInfo(Folder) is { Name: EngineMark.ServerFolder, Parent: { } parent }
+            && EngineMark.Read(parent.FullName) is not null)
+        {
+            throw new UsageException($"--data-dir \"{folder}\": must be the whole data directory, {parent.FullName}");
+        }
     }
 
     /// <summary>The full path of the folder.</summary>
     public string Folder { get; }
+
+    /// <summary>After a read: DotNext's log; <see langword="null"/> with the built-in engine.</summary>
+    public OfflineLog? DotNext { get; private set; }
+
+    private string ServerFolder => _isDotNext ? Path.Combine(Folder, EngineMark.ServerFolder) : Folder;
+
+    /// <inheritdoc cref="DataFolder.OpenToRead"/>
+    public DataFolder OpenToRead() => DataFolder.OpenToRead(ServerFolder);
+
+    /// <inheritdoc cref="DataFolder.OpenToAppend"/>
+    public DataFolder OpenToAppend() => DataFolder.OpenToAppend(ServerFolder);
 
     /// <summary>
     /// Reads the log and interprets it, without changing anything. Throws <see cref="UsageException"/> if a server
@@ -39,7 +60,7 @@ internal sealed class StoredLog
     /// </summary>
     public (LogReading Reading, LogContents Contents) Read()
     {
-        using DataFolder folder = DataFolder.OpenToRead(Folder);
+        using DataFolder folder = OpenToRead();
         return Read(folder);
     }
 
@@ -49,7 +70,7 @@ internal sealed class StoredLog
         LogReading reading = folder.ReadOutline(TellProgress);
         if (reading.Damage is { } damage)
         {
-            throw Damaged(damage);
+            throw Damaged(_isDotNext ? damage with { File = OfflineLog.InServerFolder(damage.File) } : damage);
         }
 
         if (reading.Segments.Count == 0)
@@ -57,10 +78,28 @@ internal sealed class StoredLog
             throw new UsageException($"--data-dir \"{_given}\": {WhatElse()}");
         }
 
+        if (_isDotNext)
+        {
+            return ReadDotNext(reading);
+        }
+
         LogContents contents = LogContents.Of(reading);
         return contents.Problem is { } problem
             ? throw Damaged(reading.DamageAt(problem.Index, problem.Rule))
             : (reading, contents);
+    }
+
+    private (LogReading Reading, LogContents Contents) ReadDotNext(LogReading server)
+    {
+        try
+        {
+            DotNext = new OfflineLog(Folder, server);
+            return (DotNext.Reading, DotNext.Contents);
+        }
+        catch (ServerFailedException e)
+        {
+            throw new UsageException($"--data-dir \"{_given}\": {e.Message}", e);
+        }
     }
 
     private UsageException Damaged(LogDamage damage) => new($"--data-dir \"{_given}\": {damage}");

@@ -36,7 +36,7 @@ internal static class StoredLogJson
     private static void WriteServer(Utf8JsonWriter json, StoredLogView view)
     {
         RecoveredState state = view.Reading.State;
-        json.WriteString("Folder", view.Folder);
+        json.WriteString("Folder", view.Log.Folder);
         json.WriteString("Server", view.Reading.Id.ToString());
         json.WriteString("Disk", view.Reading.Disk.ToString());
         json.WriteString("Cluster", state.Cluster.IsNone ? "" : state.Cluster.ToString());

@@ -14,9 +14,9 @@ internal static class StoredLogText
     {
         PrintServer(view, output);
         PrintConfiguration(view, output);
-        PrintAutopilot(view.Contents.State, output);
+        PrintAutopilot(view, output);
         PrintSegments(view.Reading, output);
-        foreach (string note in StorageVerification.Notes(view.Reading, view.Contents))
+        foreach (string note in StorageVerification.Notes(view.Log, view.Reading, view.Contents))
         {
             output.WriteLine($"note: {note}");
         }
@@ -39,7 +39,7 @@ internal static class StoredLogText
             + $"{contents.Configurations} configuration");
         Columns.Print(output, "",
         [
-            ["Folder", view.Folder],
+            ["Folder", view.Log.Folder],
             ["Server", reading.Id.ToString()],
             ["Disk", reading.Disk.ToString()],
             ["Cluster", reading.State.Cluster.IsNone ? "none yet" : reading.State.Cluster.ToString()],
@@ -83,8 +83,9 @@ internal static class StoredLogText
         Columns.Print(output, "  ", rows);
     }
 
-    private static void PrintAutopilot(ClusterState state, TextWriter output)
+    private static void PrintAutopilot(StoredLogView view, TextWriter output)
     {
+        ClusterState state = view.Contents.State;
         output.WriteLine();
         if (state.Autopilot is not { } config)
         {
@@ -92,8 +93,10 @@ internal static class StoredLogText
             return;
         }
 
-        output.WriteLine(
-            "Autopilot configuration, if every entry is applied (the commit index is not stored)");
+        string commit = view.Log.DotNext is { } log
+            ? $"the stored commit index is {log.Commit}"
+            : "the commit index is not stored";
+        output.WriteLine($"Autopilot configuration, if every entry is applied ({commit})");
         Columns.Print(output, "  ",
         [
             .. EntryGist.Of(config).Select(setting => new[] { setting.Name, setting.Value }),

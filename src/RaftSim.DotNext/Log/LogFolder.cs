@@ -52,7 +52,7 @@ internal sealed class LogFolder(string path)
         OpenPages(StoredEntries.Data, StoredEntries.DataPageBytes);
         Create(Path.Combine(path, "state"), 0);
         Create(Path.Combine(path, StoredEntries.Checkpoint), 0);
-        long? replacing = File.Exists(_replacingFile) ? MarkIn(File.ReadAllBytes(_replacingFile)) : null;
+        long? replacing = ReadReplacing();
         (LastTerm, _address) = new StoredEntries(path).Recover(snapshot, replacing);
 
         // Only now, because its absence shows that an earlier release has written the entries.
@@ -72,6 +72,11 @@ internal sealed class LogFolder(string path)
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
         };
     }
+
+    /// <summary>
+    /// Returns the index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not recorded.
+    /// </summary>
+    public long? ReadReplacing() => File.Exists(_replacingFile) ? MarkIn(File.ReadAllBytes(_replacingFile)) : null;
 
     /// <summary>Creates the files that an entry will need. Must be called before each entry is appended.</summary>
     /// <param name="index">The index of the entry.</param>

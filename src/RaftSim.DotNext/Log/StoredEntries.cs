@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Checks the entries in the files of DotNext's log before DotNext opens them.</summary>
+/// <summary>Checks and reads the entries in the files of DotNext's log while DotNext does not have them open.</summary>
 /// <param name="path">The folder of the log.</param>
 internal sealed class StoredEntries(string path)
 {
@@ -29,7 +29,11 @@ internal sealed class StoredEntries(string path)
     public const int EntriesPerPage = MetadataPageBytes / SlotBytes;
 
     private const int SlotBytes = 64;
+    private const int FlagsOffset = 24;
+    private const int KindOffset = 28;
     private const int ChecksumOffset = 32;
+    private const byte HasKindFlag = 1;
+    private const byte MemberListFlag = 2;
     private const int CheckpointBytes = 20;
     private const int CommitOffset = 4;
     private const int LastOffset = 12;
@@ -47,20 +51,11 @@ internal sealed class StoredEntries(string path)
     /// </param>
     public (long Term, long Address) Recover(LogPosition snapshot, long? replacing)
     {
-        string file = Path.Combine(path, Checkpoint);
-        byte[] checkpoint = File.ReadAllBytes(file);
-        if (checkpoint.Length > 0 && (checkpoint.Length != CheckpointBytes || checkpoint is not [1, 0, 0, 0, ..]))
-        {
-            throw Damaged(file);
-        }
-
-        long start = (long)snapshot.Index.Value;
-        long commit = Math.Max(start, checkpoint.Length > 0 ? NumberAt(checkpoint, CommitOffset) : 0);
-        long stored = Math.Max(commit, checkpoint.Length > 0 ? NumberAt(checkpoint, LastOffset) : 0);
-        long kept = replacing > 0 ? Math.Clamp(replacing.Value - 1, commit, stored) : stored;
-        long last = CheckThrough(snapshot, commit, kept, mayBeReplacement: replacing is null);
+        (_, long last, long stored) = Check(snapshot, replacing);
         if (last < stored)
         {
+            string file = Path.Combine(path, Checkpoint);
+            byte[] checkpoint = File.ReadAllBytes(file);
             BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), last);
             using SafeFileHandle handle = File.OpenHandle(file, FileMode.Open, FileAccess.Write);
             RandomAccess.Write(handle, checkpoint, 0);
@@ -68,8 +63,73 @@ internal sealed class StoredEntries(string path)
         }
 
         Slot slot = SlotOf(last);
-        return (last > start ? slot.Term : (long)snapshot.Term.Value, slot.End);
+        return (last > (long)snapshot.Index.Value ? slot.Term : (long)snapshot.Term.Value, slot.End);
     }
+
+    /// <summary>
+    /// Makes the checks of <see cref="Recover"/>, and writes nothing. Returns the commit index, the last index that a server
+    /// would keep, and the last index in the files.
+    /// </summary>
+    public (long Commit, long Last, long Stored) Check(LogPosition snapshot, long? replacing)
+    {
+        (long commit, long stored) = ReadCheckpoint();
+        commit = Math.Max(commit, (long)snapshot.Index.Value);
+        stored = Math.Max(stored, commit);
+        long kept = replacing > 0 ? Math.Clamp(replacing.Value - 1, commit, stored) : stored;
+        return (commit, CheckThrough(snapshot, commit, kept, mayBeReplacement: replacing is null), stored);
+    }
+
+    /// <summary>Returns the commit index and the last index that DotNext has made durable.</summary>
+    public (long Commit, long Last) ReadCheckpoint()
+    {
+        string file = Path.Combine(path, Checkpoint);
+        return File.ReadAllBytes(file) switch
+        {
+            [] => default,
+            [1, 0, 0, 0, ..] and { Length: CheckpointBytes } all => (NumberAt(all, CommitOffset), NumberAt(all, LastOffset)),
+            _ => throw Damaged(file),
+        };
+    }
+
+    /// <summary>
+    /// Returns the position after which the files have all entries. It is later than the snapshot if pages were deleted.
+    /// </summary>
+    public LogPosition FindStart(LogPosition snapshot)
+    {
+        long last = ReadCheckpoint().Last;
+        long known = (long)snapshot.Index.Value;
+        long firstSlot = FirstPageOf(Metadata) * EntriesPerPage;
+        long firstAddress = FirstPageOf(Data) * DataPageBytes;
+        long start = firstSlot > known + 1 ? firstSlot : known;
+        while (start < last && SlotOf(start + 1).Address < firstAddress)
+        {
+            start++;
+        }
+
+        return start > known && start <= last ? new(new((ulong)start), new((ulong)SlotOf(start).Term)) : snapshot;
+    }
+
+    /// <summary>
+    /// Reads an entry that <see cref="Check"/> has accepted. DotNext's own entries, which are member lists and the empty first
+    /// entry of each term, have the kind <see cref="EntryKind.Noop"/>.
+    /// </summary>
+    public LogEntry Read(long index)
+    {
+        Slot slot = SlotOf(index);
+        byte[] payload = new byte[slot.Length];
+        for (long at = slot.Address; at < slot.End;)
+        {
+            ReadOnlySpan<byte> part = ContentAt(at, slot.End);
+            part.CopyTo(payload.AsSpan((int)(at - slot.Address)));
+            at += part.Length;
+        }
+
+        EntryKind kind = slot.Has(HasKindFlag) ? (EntryKind)slot.Bytes.Span[KindOffset] : EntryKind.Noop;
+        return new(new((ulong)index), new((ulong)slot.Term), kind, payload);
+    }
+
+    /// <summary>Whether an entry is a list of DotNext's members.</summary>
+    public bool IsMemberList(long index) => SlotOf(index).Has(MemberListFlag);
 
     private static long NumberAt(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
 
@@ -117,15 +177,26 @@ internal sealed class StoredEntries(string path)
         Crc32 checksum = new();
         for (long at = slot.Address; at < slot.End;)
         {
-            int offset = (int)(at % DataPageBytes);
-            int count = (int)Math.Min(slot.End - at, DataPageBytes - offset);
-            checksum.Append(PageOf(Data, at / DataPageBytes, DataPageBytes).AsSpan(offset, count));
-            at += count;
+            ReadOnlySpan<byte> part = ContentAt(at, slot.End);
+            checksum.Append(part);
+            at += part.Length;
         }
 
         checksum.Append(slot.Bytes.Span[..ChecksumOffset]);
         return checksum.GetCurrentHashAsUInt32() == BinaryPrimitives.ReadUInt32LittleEndian(slot.Bytes.Span[ChecksumOffset..]);
     }
+
+    // Returns the part of a range that is in the page of its first byte.
+    private ReadOnlySpan<byte> ContentAt(long address, long end)
+    {
+        int offset = (int)(address % DataPageBytes);
+        int count = (int)Math.Min(end - address, DataPageBytes - offset);
+        return PageOf(Data, address / DataPageBytes, DataPageBytes).AsSpan(offset, count);
+    }
+
+    private long FirstPageOf(string kind) => new DirectoryInfo(Path.Combine(path, kind)).EnumerateFiles()
+        .Select(static file => uint.TryParse(file.Name, CultureInfo.InvariantCulture, out uint page) ? page : default(uint?))
+        .Min() ?? 0;
 
     private Slot SlotOf(long index) => new(
         PageOf(Metadata, index / EntriesPerPage, MetadataPageBytes).AsMemory((int)(index % EntriesPerPage) * SlotBytes));
@@ -157,5 +228,7 @@ internal sealed class StoredEntries(string path)
         public long Address => NumberAt(Bytes.Span, 16);
 
         public long End => Address + Length;
+
+        public bool Has(byte flag) => (Bytes.Span[FlagsOffset] & flag) != 0;
     }
 }

@@ -10,6 +10,9 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class EngineMark
 {
+    /// <summary>The subdirectory of a marked directory that has the server's own log, its snapshots and the lock.</summary>
+    public const string ServerFolder = "server";
+
     private const string FileName = "log-0000000000000001.seg";
     private const int FileBytes = 1024;
     private const uint Version = 1000;

@@ -100,6 +100,6 @@ internal sealed record ServerParts(
         }
 
         EngineMark.Claim(folder, options.Engine.Name);
-        return new FileDisk(Path.Combine(folder, "server"), completed);
+        return new FileDisk(Path.Combine(folder, EngineMark.ServerFolder), completed);
     }
 }

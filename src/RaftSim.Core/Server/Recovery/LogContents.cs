@@ -77,11 +77,7 @@ public sealed class LogContents
         LogPosition snapshot = default;
         if (reading.Snapshot is { } stored)
         {
-            SnapshotManifest manifest = SnapshotMap.Decode(stored.Manifest);
-            contents.State.Restore(manifest);
-            contents.HasStateOnDisk = manifest.IsStub;
-            contents.Configuration = WireCodec.Configurations.Decode(manifest.Configuration);
-            contents.ConfigurationIndex = manifest.ConfigurationIndex;
+            contents.Restore(stored);
             snapshot = stored.Snapshot.Last;
             if (!Has(reading, snapshot))
             {
@@ -95,8 +91,37 @@ public sealed class LogContents
         return contents;
     }
 
+    /// <summary>Does the same for the log of another engine, which has no entries that the snapshot includes.</summary>
+    /// <param name="reading">The log.</param>
+    /// <param name="first">The first configuration, which the server keeps outside that log; null if it has none.</param>
+    internal static LogContents OfOtherEngine(LogReading reading, LogEntry? first)
+    {
+        LogContents contents = new() { Last = reading.State.LogStart };
+        if (reading.Snapshot is { } stored)
+        {
+            contents.Restore(stored);
+        }
+        else if (first is { } entry)
+        {
+            contents.Configuration = WireCodec.Configurations.Decode(entry.Payload);
+            (contents.ConfigurationIndex, contents.ConfigurationTerm) = (entry.Index, entry.Term);
+        }
+
+        reading.ForEachEntry(entry => contents.Add(entry, isInSnapshot: false));
+        return contents;
+    }
+
     private static bool Has(LogReading reading, in LogPosition last) => last.Index >= reading.State.LogStart.Index
         && last.Index <= reading.State.LastIndex && reading.TermAt(last.Index) == last.Term;
+
+    private void Restore(SnapshotReading stored)
+    {
+        SnapshotManifest manifest = SnapshotMap.Decode(stored.Manifest);
+        State.Restore(manifest);
+        HasStateOnDisk = manifest.IsStub;
+        Configuration = WireCodec.Configurations.Decode(manifest.Configuration);
+        ConfigurationIndex = manifest.ConfigurationIndex;
+    }
 
     private void Add(in LogEntry entry, bool isInSnapshot)
     {

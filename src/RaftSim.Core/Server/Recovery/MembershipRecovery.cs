@@ -82,8 +82,24 @@ public sealed record MembershipRecovery
             throw new ArgumentException("a log that a server would refuse", nameof(reading));
         }
 
+        return PlanFrom(reading, contents, isInForce: true, listed, prng, out problem);
+    }
+
+    /// <summary>Does the same for a log that was already interpreted and checked.</summary>
+    /// <param name="reading">The whole log of the server.</param>
+    /// <param name="contents">The meaning of that log.</param>
+    /// <param name="isInForce">
+    /// Whether the engine counts votes by the latest configuration. If not, a recovery may repeat that configuration.
+    /// </param>
+    /// <param name="listed">The addresses of the servers that continue.</param>
+    /// <param name="prng">Random numbers, different ones for every call.</param>
+    /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
+    internal static MembershipRecovery? PlanFrom(
+        LogReading reading, LogContents contents, bool isInForce, IReadOnlyList<ServerAddress> listed, Prng prng,
+        out string problem)
+    {
         Configuration before = contents.Configuration;
-        problem = Objection(reading, contents, listed);
+        problem = Objection(reading, contents, isInForce, listed);
         if (problem.Length > 0)
         {
             return null;
@@ -132,7 +148,7 @@ public sealed record MembershipRecovery
         return unknown.Length == 1 && !listed.Any(self.Address.IsSameAs) ? unknown[0] : default;
     }
 
-    private static string Objection(LogReading reading, LogContents contents, IReadOnlyList<ServerAddress> listed)
+    private static string Objection(LogReading reading, LogContents contents, bool isInForce, IReadOnlyList<ServerAddress> listed)
     {
         Configuration before = contents.Configuration;
         if (before.Servers.IsEmpty)
@@ -166,7 +182,7 @@ public sealed record MembershipRecovery
             return $"must include {self.Address}, the server that this folder belongs to";
         }
 
-        bool isSame = moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;
+        bool isSame = isInForce && moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;
         return isSame ? $"these are already the voters of {latest}: there is nothing to recover" : "";
     }
 }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -155,6 +156,36 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("release-0.1.0", Engines.Builtin)]
+    [InlineData("release-0.3.0-builtin", Engines.Builtin)]
+    [InlineData("access-dotnext", Engines.DotNext)]
+    [InlineData("variables-dotnext", Engines.DotNext)]
+    [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.3.0-dotnext", Engines.DotNext)]
+    public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
+    {
+        await Archives.ExtractStoredAsync(name + ".tar.gz", _folder.Path);
+        string before = StoredFolder.Fingerprint(_folder.Path);
+        await RunAsync("verify", "s2");
+        await RunAsync("verify", "s3");
+        JsonNode log = JsonNode.Parse(await RunAsync("inspect", "s1", "--json"))!;
+        Assert.Equal(_addresses, Strings(log["Configuration"]!["Servers"], "Address").Order(StringComparer.Ordinal));
+        Assert.Equal(before, StoredFolder.Fingerprint(_folder.Path));
+
+        await RunAsync("recover", "s1", "--peers", "s1", "--yes");
+
+        AutopilotConfigReply stored = await StartAsync(engine, servers: 1);
+        JsonNode shown = log["AutopilotIfAllApplied"]!;
+        Assert.Equal(
+            ((ulong)shown["MaxTrailingLogs"]!, (ulong)shown["ModifyIndex"]!),
+            (stored.Config.MaxTrailingLogs, stored.ModifyIndex.Value));
+        Assert.Equal($"{log["Server"]}", Assert.Single(_servers[0].Status.Configuration.Servers.ToArray()).Id.Value);
+
+        async Task<string> RunAsync(string command, string server, params string[] more) =>
+            (await InProcess.EndAsync(0, _folder.Path, null, ["storage", command, "--data-dir", server, .. more])).Out;
+    }
+
     private static IEnumerable<string> Strings(JsonNode? array, string? field = null) =>
         array!.AsArray().Select(item => $"{(field is null ? item : item![field])}");
 
@@ -206,8 +237,13 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     private async Task<AutopilotConfigReply> StartAsync(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _folder.Path);
+        return await StartAsync(engine, servers: 3);
+    }
+
+    private async Task<AutopilotConfigReply> StartAsync(string engine, int servers)
+    {
         LoopbackHub hub = new();
-        _servers = [.. Enumerable.Range(0, 3).Select(i => Open(i, engine, hub))];
+        _servers = [.. Enumerable.Range(0, servers).Select(i => Open(i, engine, hub))];
         await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
 
         // Each request waits for a leader for some seconds.

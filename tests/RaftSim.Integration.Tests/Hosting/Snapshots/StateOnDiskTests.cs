@@ -135,6 +135,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     public async Task A_stored_folder_opens(string engine)
     {
         await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _folder.Path);
+        await InProcess.EndAsync(0, _folder.Path, null, "storage", "verify", "--data-dir", "s1");
         LocalServer server = await StartAsync(engine);
         Assert.Equal(130, await SumAsync(server));
         LogIndex session = new(engine == Engines.Builtin ? 3UL : 5UL);
@@ -309,13 +310,15 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     }
 
     // The tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
-    [Fact]
-    public async Task The_survivor_of_two_is_recovered()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_survivor_of_two_is_recovered(string engine)
     {
-        LocalServer survivor = await StartAsync(Engines.Builtin, servers: 2);
+        LocalServer survivor = await StartAsync(engine, servers: 2);
         await Quick.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
-        await AddAsync(survivor, times: 100);
-        await UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
+        await Quick.AddAsync(survivor, times: 100);
+        await UntilAsync(
+            () => (engine == Engines.Builtin ? survivor.Status.LogStart : survivor.Status.Snapshot).Index.Value >= 60);
         await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
 
         string[] folder = ["--data-dir", survivor.Name];
@@ -328,6 +331,28 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             0, _folder.Path, null, ["storage", "recover", .. folder, "--peers", survivor.Address.Value, "--yes"]);
         await StartAgainAsync(survivor);
         Assert.Equal(100, await SumAsync(survivor));
+    }
+
+    // A server that starts from a checkpoint lets DotNext delete the entries before it, and may crash before it stores a stub.
+    [Fact]
+    public async Task A_survivor_whose_DotNext_log_begins_at_its_checkpoint_is_recovered()
+    {
+        _configure = static options => options.SnapshotEntries = 100_000;
+        LocalServer survivor = await StartAsync(Engines.DotNext, servers: 2);
+        LogIndex last = await Quick.AddAsync(survivor, times: 150);
+        await UntilAsync(() => survivor.Status.Applied >= last);
+        await Task.WhenAll(_cluster.Servers.Select(static server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await survivor.StartAsync().WaitAsync(Quick.SafetyNet);
+        await UntilAsync(() => !File.Exists(Path.Combine(_folder.Path, survivor.Name, "dotnext", "log", "metadata", "1")));
+        await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
+        Array.ForEach(Directory.GetFiles(Path.Combine(_folder.Path, survivor.Name, "server"), "*.snap"), File.Delete);
+
+        (string text, _) = await InProcess.EndAsync(
+            0, _folder.Path, null, "storage", "recover", "--data-dir", survivor.Name, "--peers", survivor.Name, "--yes");
+
+        Assert.Contains("note: entries 1 to 128 are only in the state on disk", text, StringComparison.Ordinal);
+        await StartAgainAsync(survivor);
+        Assert.Equal(150, await SumAsync(survivor));
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>

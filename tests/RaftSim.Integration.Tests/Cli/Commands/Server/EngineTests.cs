@@ -12,9 +12,6 @@ public sealed class EngineTests : IDisposable
 
     [Theory]
     [InlineData("server --engine builtin --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir")]
-    [InlineData("storage inspect --data-dir")]
-    [InlineData("storage verify --data-dir")]
-    [InlineData("storage recover --peers s1=127.0.0.1:4647 --data-dir")]
     public async Task A_folder_of_dotnext_is_rejected_by_everything_else(string command)
     {
         string data = await MakeAsync(Engines.DotNext);

@@ -12,20 +12,25 @@ namespace RaftSim.Integration.Tests.Cli;
 /// </summary>
 public sealed class StorageRecoverClusterTests : IDisposable
 {
+    // Enough for a snapshot with entries after it.
+    private const int Writes = 30;
+
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
     // Two servers, one dead for good: the other is stuck, is recovered, leads, and has its settings with their
     // indexes. The dead one, with an empty folder, joins as a new server and is promoted.
-    [Fact]
-    public async Task The_survivor_of_two_continues_and_a_new_server_joins_it()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_survivor_of_two_continues_and_a_new_server_joins_it(string engine)
     {
-        await using LocalCluster cluster = await StartAsync(2);
+        await using LocalCluster cluster = await StartAsync(2, engine);
         LocalServer survivor = cluster.Servers[0];
         LocalServer dead = cluster.Servers[1];
         await Quick.HealthAsync(cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
         await WriteAsync(survivor, 4_711);
+        await Quick.AddAsync(survivor, Writes);
         AutopilotConfigReply before = await ConfigurationAsync(cluster, survivor);
         ServerId old = dead.Status.Id;
 
@@ -48,21 +53,25 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Assert.DoesNotContain(old, whole.Voters);
         Assert.Equal(before, await ConfigurationAsync(cluster, dead));
         await WriteAsync(dead, 12);
+        await RequireWritesAsync(cluster, cluster.Servers);
     }
 
     // Five servers, three dead for good: of the two others the one with the longer log is recovered with both;
     // they lead, an entry that the dead never acknowledged is committed, and the dead join as new servers and are
     // promoted.
-    [Fact]
-    public async Task The_survivors_of_five_continue_and_three_new_servers_join_them()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_survivors_of_five_continue_and_three_new_servers_join_them(string engine)
     {
-        await using LocalCluster cluster = await StartAsync(5);
+        await using LocalCluster cluster = await StartAsync(5, engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
         await WriteAsync(leader, 4_711);
-        leader = cluster.Leader!;
+        await Quick.AddAsync(leader, Writes);
+        leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         LocalServer other = cluster.Servers.First(server => server != leader);
         LocalServer[] dead = [.. cluster.Servers.Where(server => server != leader && server != other)];
+        await RequireWritesAsync(cluster, [leader]);
 
         // The write must reach the leader before it steps down, and killing a server takes time.
         Array.ForEach(dead, static server => server.CutOff());
@@ -75,6 +84,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await Task.WhenAll(leader.StopAsync(), other.StopAsync()).WaitAsync(Quick.SafetyNet);
         LocalServer longest = await EndOfLogAsync(leader) is var mine && mine.CompareTo(await EndOfLogAsync(other)) >= 0
             ? leader : other;
+
+        // DotNext's leader may have changed at any time, so only the log shows whether the write has reached it.
+        ulong trailing = engine == Engines.Builtin
+            ? 99
+            : (await InspectAsync(longest)).GetProperty("AutopilotIfAllApplied").GetProperty("MaxTrailingLogs").GetUInt64();
         await RecoverAsync(longest, leader, other);
 
         await Task.WhenAll(leader.StartAsync(), other.StartAsync()).WaitAsync(Quick.SafetyNet);
@@ -83,24 +97,62 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Assert.Equal(
             new[] { leader.Status.Id, other.Status.Id }.Order(), both.Voters.Order());
         AutopilotConfigReply after = await ConfigurationAsync(cluster, other);
-        Assert.Equal(99UL, after.Config.MaxTrailingLogs);
+        Assert.Equal(trailing, after.Config.MaxTrailingLogs);
 
         await Task.WhenAll(dead.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
         AutopilotState whole = await Quick.HealthAsync(
             cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
         Assert.Equal(2, whole.FailureTolerance);
         Assert.Equal(after, await ConfigurationAsync(cluster, dead[0]));
+        await RequireWritesAsync(cluster, cluster.Servers);
     }
 
-    private async Task<LocalCluster> StartAsync(int servers)
+    // The recovered server needs only one more vote. The third survivor starts later, and learns the membership from the log.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Three_survivors_of_six_continue(string engine)
+    {
+        await using LocalCluster cluster = await StartAsync(6, engine);
+        await Quick.SettledAsync(cluster);
+        await Quick.AddAsync(cluster.Servers[0], Writes);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+        (ulong, ulong)[] ends = await Task.WhenAll(cluster.Servers.Take(3).Select(EndOfLogAsync));
+        LocalServer[] survivors =
+            [.. cluster.Servers.Zip(ends).OrderByDescending(static one => one.Second).Select(static one => one.First)];
+        await RecoverAsync(survivors[0], survivors);
+
+        await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await survivors[2].StartAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
+        await survivors[0].KillAsync().WaitAsync(Quick.SafetyNet);
+
+        await WriteAsync(survivors[2], 12);
+        await RequireWritesAsync(cluster, survivors[1..]);
+    }
+
+    private static async Task RequireWritesAsync(LocalCluster cluster, IEnumerable<LocalServer> servers)
+    {
+        foreach (LocalServer server in servers)
+        {
+            await Quick.UntilAsync(cluster, async () =>
+                await server.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
+                && SumMachine.SumOf(reply) == Writes ? reply : null);
+        }
+    }
+
+    private async Task<LocalCluster> StartAsync(int servers, string engine)
     {
         LocalCluster cluster = new(new LocalClusterOptions
         {
             Servers = servers,
             DataFolder = _folder.Path,
+            StateMachine = static _ => new SumMachine(),
             Configure = options =>
             {
                 Quick.Configure(options);
+                options.Engine = Engines.Of(engine);
+                options.SnapshotEntries = 20;
                 options.RpcHoldTimeout = Duration.Milliseconds(300);
                 options.RequestTimeout = Duration.Seconds(2);
 
@@ -138,10 +190,15 @@ public sealed class StorageRecoverClusterTests : IDisposable
     // Highest last term first, then the highest last index: as `inspect` shows them.
     private async Task<(ulong Term, ulong Index)> EndOfLogAsync(LocalServer server)
     {
+        JsonElement log = await InspectAsync(server);
+        return (log.GetProperty("LastTerm").GetUInt64(), log.GetProperty("LastIndex").GetUInt64());
+    }
+
+    private async Task<JsonElement> InspectAsync(LocalServer server)
+    {
         (string text, _) = await InProcess.EndAsync(
             0, _folder.Path, null, "storage", "inspect", "--json", "--data-dir", FolderOf(server));
-        JsonElement log = JsonSerializer.Deserialize<JsonElement>(text);
-        return (log.GetProperty("LastTerm").GetUInt64(), log.GetProperty("LastIndex").GetUInt64());
+        return JsonSerializer.Deserialize<JsonElement>(text);
     }
 
     private async Task RecoverAsync(LocalServer on, params LocalServer[] peers)

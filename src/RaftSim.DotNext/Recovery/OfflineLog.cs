@@ -1,0 +1,195 @@
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Storage;
+using RaftSim.Wire;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// The log in the data directory of a stopped server, in the form in which the tools get a log of the built-in engine. It reads
+/// the files without DotNext, which would write to them. The caller must hold the lock of the directory.
+/// </summary>
+internal sealed class OfflineLog
+{
+    // The term in the server's own log from which DotNext's files must exist: see DotNextConsensus.
+    private const ulong HasFiles = 2;
+
+    private static readonly string _engine = new DotNextEngine().Name;
+
+    private readonly StoredEntries _entries;
+    private readonly List<string> _notes = [];
+
+    // The servers of all configurations, by name.
+    private readonly Dictionary<string, ServerId> _named = new(StringComparer.Ordinal);
+
+    /// <summary>Reads the log. Throws <see cref="ServerFailedException"/> if a server would refuse it or stop in it.</summary>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="server">The server's own log, which has its identity, its snapshot and the first configuration.</param>
+    public OfflineLog(string directory, LogReading server)
+    {
+        string engine = Path.Combine(directory, _engine);
+        (LogPath, MembersPath) = (Path.Combine(engine, "log"), Path.Combine(engine, "members"));
+        _entries = new(LogPath);
+        using (MemberFile members = new(MembersPath))
+        {
+            (Members, MembersVersion) = members.Current;
+        }
+
+        LogFolder folder = new(LogPath);
+        bool hasFiles = folder.Exists && MembersVersion >= MemberFile.Provisional;
+        if (!hasFiles && server.State.HardState.Term.Value >= HasFiles)
+        {
+            throw new ServerFailedException(
+                $"{engine} is missing or damaged. Empty the whole data folder, so that this server joins as a new one");
+        }
+
+        Start = server.Snapshot?.Snapshot.Last ?? default;
+        long last = (long)Start.Index.Value;
+        if (hasFiles)
+        {
+            Start = Directory.Exists(Path.Combine(directory, "state")) ? FindStartOfStateOnDisk() : Start;
+            (Commit, last) = Check(folder);
+        }
+
+        LogEntry? first = server.State.Loaded is [{ } entry, ..] ? entry : null;
+        if ((server.Snapshot is { } stored ? SnapshotMap.Decode(stored.Manifest).Configuration : first?.Payload) is { } payload)
+        {
+            Adopt(NamedConfiguration.Decode(payload), isCommitted: true);
+        }
+
+        UnloadedLog outline = Scan(last);
+        Reading = Combine(server, outline, hasFiles ? StoredVote.Read(LogPath, _named) : default);
+        Contents = LogContents.OfOtherEngine(Reading, first);
+        if (Contents.Problem is var (index, rule))
+        {
+            throw new ServerFailedException($"entry {index} of the log in {LogPath}: {rule}");
+        }
+    }
+
+    /// <summary>The directory of DotNext's log.</summary>
+    public string LogPath { get; }
+
+    /// <summary>The path of the <see cref="MemberFile"/>.</summary>
+    public string MembersPath { get; }
+
+    /// <summary>DotNext's entries, term and vote, with the server's identity, snapshot and segments.</summary>
+    public LogReading Reading { get; }
+
+    /// <summary>The meaning of <see cref="Reading"/>.</summary>
+    public LogContents Contents { get; }
+
+    /// <summary>The position before the first entry.</summary>
+    public LogPosition Start { get; }
+
+    /// <summary>The stored commit index. Later entries may be committed, too.</summary>
+    public long Commit { get; }
+
+    /// <summary>The stored members.</summary>
+    public MemberList Members { get; }
+
+    /// <summary>The version of <see cref="Members"/>.</summary>
+    public long MembersVersion { get; }
+
+    /// <summary>The index of the last member list in the log; 0 for none.</summary>
+    public long LastMemberList { get; private set; }
+
+    /// <summary>The latest configuration.</summary>
+    public NamedConfiguration Latest { get; private set; } = NamedConfiguration.Empty;
+
+    /// <summary>The latest configuration up to <see cref="Commit"/>, which the server uses when it starts.</summary>
+    public NamedConfiguration Committed { get; private set; } = NamedConfiguration.Empty;
+
+    /// <summary>What a server repairs at its start, and what only the server can check.</summary>
+    public IReadOnlyList<string> Notes => _notes;
+
+    /// <summary>Whether a data directory belongs to this engine.</summary>
+    public static bool IsIn(string directory) => string.Equals(EngineMark.Read(directory), _engine, StringComparison.Ordinal);
+
+    /// <summary>Returns the name of one of the server's own files, relative to the data directory.</summary>
+    public static FileId InServerFolder(FileId file) => new($"{EngineMark.ServerFolder}/{file}");
+
+    // A server with a state on disk starts from that state's checkpoint, which may be later than the stub. DotNext then deletes
+    // the pages before the checkpoint.
+    private LogPosition FindStartOfStateOnDisk()
+    {
+        LogPosition start = _entries.FindStart(Start);
+        if (start != Start)
+        {
+            _notes.Add($"entries {Start.Index.Next} to {start.Index} are only in the state on disk; only the server can check "
+                + "that state, and changes of the configuration or of autopilot's settings in these entries are not shown");
+        }
+
+        return start;
+    }
+
+    private (long Commit, long Last) Check(LogFolder folder)
+    {
+        (long commit, long last, long stored) = _entries.Check(Start, folder.ReadReplacing());
+        if (last < stored)
+        {
+            _notes.Add(FormattableString.Invariant(
+                $"entries {last + 1} to {stored}: a crash interrupted their replacement; the server discards them at startup"));
+        }
+
+        return (commit, last);
+    }
+
+    private UnloadedLog Scan(long last)
+    {
+        LogOutline outline = new();
+        LogPosition end = Start;
+        foreach (LogEntry entry in EntriesThrough(last))
+        {
+            long index = (long)entry.Index.Value;
+            end = new(entry.Index, entry.Term);
+            outline.Append(entry.Index, entry.Term, entry.Payload.Length);
+            LastMemberList = _entries.IsMemberList(index) ? index : LastMemberList;
+
+            // LogContents reports a configuration that cannot be decoded.
+            if (entry.Kind == EntryKind.Configuration && NamedConfiguration.TryDecode(entry.Payload) is { } configuration)
+            {
+                Adopt(configuration, isCommitted: index <= Commit);
+            }
+        }
+
+        return new(end, outline.Runs, []);
+    }
+
+    private IEnumerable<LogEntry> EntriesThrough(long last)
+    {
+        for (long index = (long)Start.Index.Value + 1; index <= last; index++)
+        {
+            yield return _entries.Read(index);
+        }
+    }
+
+    private void Adopt(NamedConfiguration configuration, bool isCommitted)
+    {
+        (Latest, Committed) = (configuration, isCommitted ? configuration : Committed);
+        foreach ((string name, ConfiguredServer server) in configuration.Servers)
+        {
+            _named[name] = server.Id;
+        }
+    }
+
+    private LogReading Combine(LogReading server, UnloadedLog outline, HardState vote) => new(new LogPlaces())
+    {
+        Id = server.Id,
+        Disk = server.Disk,
+        State = new() { Cluster = server.State.Cluster, HardState = vote, LogStart = Start, Unloaded = outline },
+        Segments = [.. server.Segments.Select(static segment => segment with { File = InServerFolder(segment.File) })],
+        Snapshot = server.Snapshot is { } snapshot ? snapshot with { File = InServerFolder(snapshot.File) } : null,
+        Unfinished = [.. server.Unfinished.Select(InServerFolder)],
+        Frames = server.Frames,
+        SyncedThrough = server.SyncedThrough,
+        Damage = null,
+        ReadAgain = visit =>
+        {
+            foreach (LogEntry entry in EntriesThrough((long)outline.Last.Index.Value))
+            {
+                visit(entry);
+            }
+        },
+    };
+}

@@ -1,0 +1,180 @@
+using DotNext.Net.Cluster;
+using DotNext.Net.Cluster.Consensus.Raft;
+using DotNext.Net.Cluster.Consensus.Raft.Membership;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
+using IDotNextStateMachine = DotNext.Net.Cluster.Consensus.Raft.StateMachine.IStateMachine;
+
+namespace RaftSim.DotNext;
+
+// What could break, and why it does not:
+// 1. An index and a term identify two entries. The term is far above all that elections have used, and is durable before the
+//    first entry. A second attempt takes another term.
+// 2. A survivor without this log is elected. The others keep their old members, of which they are no majority, until this server
+//    has replicated the new list. A server advertises only committed members, and the list is committed here only for one or two
+//    survivors, where every majority includes this server.
+// 3. No survivor is elected. A server gives votes only to its members, and reaches others only by its committed configuration.
+//    If these do not suffice, the entries are committed here; with more than two survivors, the recovery is refused.
+// 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the log.
+//    The stored version may be beyond the log, because lists also arrive outside it. Empty entries then fill the gap.
+// 5. An interruption leaves members that the log does not explain. The order is term, member list, configuration, commit index,
+//    member file. Until the last step the server counts votes as before, or completes the step itself from committed entries.
+//    A second attempt finds that the members differ from the configuration, and appends both entries again.
+// 6. The state machine misses entries. They are only stored here, and the server applies them when it starts.
+//
+// As with the built-in engine, only the operator can prevent that removed servers return with their old data directories, or that
+// a server with a shorter log is recovered. The command warns of both.
+
+/// <summary>Writes a <see cref="MembershipRecovery"/> to DotNext's files. The directory must be locked.</summary>
+internal sealed class OfflineRecovery
+{
+    private const int CommittedSurvivorsMax = 2;
+
+    private readonly OfflineLog _log;
+    private readonly NamedConfiguration _after;
+    private readonly string _name;
+    private readonly long _listIndex;
+    private readonly string? _needsCommit;
+
+    private OfflineRecovery(OfflineLog log, MembershipRecovery plan)
+    {
+        _log = log;
+        _after = log.Latest.Next(plan.After);
+        _name = _after.NameOf(plan.Self.Disk)!;
+        _listIndex = Math.Max((long)log.Contents.Last.Index.Value, log.MembersVersion) + 1;
+        _needsCommit = WhyNotElectable(plan.Self);
+        Plan = plan with { Index = new((ulong)_listIndex + 1) };
+    }
+
+    /// <summary>The plan, with the index that the configuration gets in DotNext's log. Its batch is not used.</summary>
+    public MembershipRecovery Plan { get; }
+
+    /// <summary>Whether the survivors are a majority of DotNext's members. They then need no recovery.</summary>
+    public bool IsMajority => _after.Names.Count(IsMember) > _log.Members.Members.Count / 2;
+
+    /// <summary>The risks that only this engine has.</summary>
+    public IReadOnlyList<string> Notes => _after.Servers.Count == 1 ? [] :
+    [
+        "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
+            + "or is recovered too, can end with a different state than the others",
+    ];
+
+    /// <summary>Prepares a recovery. Returns <see langword="null"/> and the reason if this is not possible.</summary>
+    /// <param name="log">The log.</param>
+    /// <param name="listed">The addresses of the servers that continue.</param>
+    /// <param name="prng">Random numbers, different ones for every call.</param>
+    /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
+    public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
+    {
+        bool isInForce = log.MembersVersion >= log.LastMemberList
+            && log.Members.Members.SetEquals(log.Latest.Names.Select(MemberList.EndPointOf));
+        if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInForce, listed, prng, out problem) is not { } plan)
+        {
+            return null;
+        }
+
+        OfflineRecovery recovery = new(log, plan);
+        if (recovery._needsCommit is { } reason && plan.After.Servers.Length > CommittedSurvivorsMax)
+        {
+            problem = $"with the engine dotnext, must list at most two servers, because {reason}; "
+                + "the others can join afterwards with empty folders";
+            return null;
+        }
+
+        return recovery;
+    }
+
+    /// <summary>
+    /// Writes the recovery durably. Throws <see cref="DataFolderException"/> or <see cref="IOException"/> if the disk fails;
+    /// another recovery then completes it.
+    /// </summary>
+    public async Task WriteAsync()
+    {
+        MemberList members = MemberList.Of(_after.Names);
+        LogFolder folder = new(_log.LogPath);
+        try
+        {
+            WriteAheadLog log = new(folder.Open(_log.Start), new NoStateMachine(_log.Start));
+            await using (log.ConfigureAwait(false))
+            {
+                await AppendAsync(log, folder, members).ConfigureAwait(false);
+            }
+        }
+        catch (WriteAheadLog.InternalException e)
+        {
+            throw new DataFolderException(_log.LogPath, $"cannot be written: {e.GetBaseException().Message}", e);
+        }
+
+        // DotNext stores the commit index at the latest when the log is closed, and does not report a failure there.
+        (long commit, long last) = new StoredEntries(_log.LogPath).ReadCheckpoint();
+        if (last != _listIndex + 1 || (_needsCommit is not null && commit != last))
+        {
+            throw new DataFolderException(_log.LogPath, "cannot be written: its checkpoint was not updated");
+        }
+
+        folder.EmptyDriveCache();
+        using MemberFile file = new(_log.MembersPath);
+        file.Save(members, _listIndex);
+    }
+
+    private bool IsMember(string name) =>
+        _log.MembersVersion > MemberFile.Provisional && _log.Members.Members.Contains(MemberList.EndPointOf(name));
+
+    private string? WhyNotElectable(ConfiguredServer self)
+    {
+        if (!IsMember(_name))
+        {
+            return $"server {self.Id} is not a voter";
+        }
+
+        foreach ((string name, ConfiguredServer server) in _after.Servers)
+        {
+            if (_log.Committed.Find(name) is var known && (known.Disk != server.Disk || !known.Address.IsSameAs(server.Address)))
+            {
+                return $"the committed configuration does not have server {server.Id} at {server.Address}";
+            }
+        }
+
+        return null;
+    }
+
+    private async Task AppendAsync(WriteAheadLog log, LogFolder folder, MemberList members)
+    {
+        // The server acts as the leader of the new term, so it votes for itself.
+        IPersistentState state = log;
+        long term = (long)Plan.Term.Value;
+        await state.UpdateTermAsync(term, resetLastVote: true).ConfigureAwait(false);
+        await state.UpdateVotedForAsync(ClusterMemberId.FromEndPoint(MemberList.EndPointOf(_name))).ConfigureAwait(false);
+        folder.EmptyDriveCache();
+        while (log.LastEntryIndex + 1 < _listIndex)
+        {
+            folder.Reserve(log.LastEntryIndex + 1, 0, isStreamed: false);
+            await log.AppendAsync(new EmptyLogEntry { Term = term }).ConfigureAwait(false);
+        }
+
+        folder.Reserve(_listIndex, members.Bytes.Length, isStreamed: false);
+        await state.AppendAsync(members).ConfigureAwait(false);
+        folder.Reserve(_listIndex + 1, _after.Payload.Length, isStreamed: false);
+        BinaryLogEntry configuration = new() { Content = _after.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
+        long last = await log.AppendAsync(configuration).ConfigureAwait(false);
+        await log.FlushAsync().ConfigureAwait(false);
+        if (_needsCommit is not null)
+        {
+            folder.EmptyDriveCache();
+            await log.CommitAsync(last).ConfigureAwait(false);
+        }
+    }
+
+    // Tells DotNext where the log begins, and ignores the committed entries.
+    private sealed class NoStateMachine(LogPosition start) : IDotNextStateMachine
+    {
+        public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new SnapshotEnd(start) : null;
+
+        public ValueTask<long> ApplyAsync(DotNextEntry entry, CancellationToken token) => new(entry.Index);
+
+        public ValueTask ReclaimGarbageAsync(long watermark, CancellationToken token) => ValueTask.CompletedTask;
+    }
+}

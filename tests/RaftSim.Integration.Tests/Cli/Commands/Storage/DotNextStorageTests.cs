@@ -1,0 +1,256 @@
+using System.Buffers.Binary;
+using System.Text.Json.Nodes;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Variables;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests what is particular to <c>raftsim storage</c> with <c>dotnext</c>, on a stopped cluster of three.</summary>
+public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
+{
+    private const int LastOffset = 12;
+
+    private static readonly string[] _addresses = ["127.0.0.1:24101", "127.0.0.1:24111", "127.0.0.1:24121"];
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly LoopbackHub _hub = new();
+    private ServerHost[] _servers = [];
+    private JsonNode _before = null!;
+
+    private string Data => Path.Combine(_folder.Path, "s1");
+
+    private long Last => (long)_before["LastIndex"]!;
+
+    public async Task InitializeAsync()
+    {
+        await Archives.ExtractStoredAsync("release-0.3.0-dotnext.tar.gz", _folder.Path);
+        _before = await InspectAsync();
+    }
+
+    public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task The_JSON_has_the_fields_of_the_built_in_engine()
+    {
+        await Archives.ExtractStoredAsync("release-0.3.0-builtin.tar.gz", Directory.CreateDirectory(At("builtin")).FullName);
+        (string builtin, _) = await InProcess.EndAsync(0, Data, null, "storage", "inspect", "--json", "--data-dir", "builtin/s1");
+
+        Assert.Equal(FieldsOf(JsonNode.Parse(builtin), ""), FieldsOf(_before, ""));
+
+        static IEnumerable<string> FieldsOf(JsonNode? node, string path) => node switch
+        {
+            JsonObject fields => fields.SelectMany(field => FieldsOf(field.Value, $"{path}.{field.Key}")),
+            JsonArray items => items.Take(1).SelectMany(item => FieldsOf(item, $"{path}[]")),
+            _ => [path],
+        };
+    }
+
+    [Fact]
+    public async Task A_recovery_raises_the_term_and_the_version_of_the_members()
+    {
+        string text = await RecoverAsync(_addresses[0]);
+
+        Assert.Contains($"Its log ends at entry {Last}, its term is {_before["Term"]}.\n", text, StringComparison.Ordinal);
+        Assert.Contains("3. A server that is removed must never be started with its old", text, StringComparison.Ordinal);
+        Assert.Contains($"Done: entry {Last + 2} of term ", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("note:", text, StringComparison.Ordinal);
+        JsonNode after = await InspectAsync("--entries", $"{Last + 1}..{Last + 9}");
+        Assert.InRange((long)after["Term"]! - (long)_before["Term"]!, 1 << 20, 2 << 20);
+        Assert.Equal(($"{after["Term"]}", $"{after["Server"]}"), ($"{after["LastTerm"]}", $"{after["Vote"]}"));
+        Assert.Equal(
+            ["noop ", $"configuration {_addresses[0]} voter"],
+            after["Entries"]!.AsArray().Select(static entry => $"{entry!["Kind"]} {entry["What"]}"));
+        RequireMembers(Last + 1, _addresses[0]);
+        Assert.EndsWith("there is nothing to recover", await RefuseAsync(_addresses[0]), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Without_the_confirmation_nothing_changes()
+    {
+        string before = StoredFolder.Fingerprint(Data);
+
+        (string text, string error) = await InProcess.EndAsync(
+            1, Data, static terminal => terminal with { In = new StringReader("yes\n") },
+            "storage", "recover", "--data-dir", Data, "--peers", string.Join(',', _addresses[..2]));
+
+        Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
+        Assert.Contains("note: the engine dotnext never replaces entries", text, StringComparison.Ordinal);
+        Assert.Equal($"error: the answer is not {_before["Server"]}: nothing was changed\n", error);
+        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+    }
+
+    // Entries count only up to the checkpoint, so restoring it and the members gives the state after each step.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_second_run_completes_an_interrupted_recovery(int durableEntries)
+    {
+        byte[] members = await File.ReadAllBytesAsync(At("dotnext", "members"));
+        await RecoverAsync(_addresses[0]);
+        await File.WriteAllBytesAsync(At("dotnext", "members"), members);
+        byte[] checkpoint = await File.ReadAllBytesAsync(At("dotnext", "log", "checkpoint"));
+        BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), Last + durableEntries);
+        await File.WriteAllBytesAsync(At("dotnext", "log", "checkpoint"), checkpoint);
+
+        Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
+
+        RequireMembers(Last + durableEntries + 1, _addresses[0]);
+        await RequireClusterAsync(_addresses[0]);
+    }
+
+    [Fact]
+    public async Task Members_that_are_newer_than_the_log_are_replaced()
+    {
+        SaveMembers("s1", Last + 100, _addresses);
+
+        await RecoverAsync(_addresses[0]);
+
+        RequireMembers(Last + 101, _addresses[0]);
+        await RequireClusterAsync(_addresses[0]);
+    }
+
+    [Fact]
+    public async Task A_survivor_moves_to_another_address()
+    {
+        await RecoverAsync("127.0.0.1:24131");
+
+        RequireMembers(Last + 1, _addresses[0]);
+        await RequireClusterAsync("127.0.0.1:24131");
+    }
+
+    // The other survivor gives its vote only after it has learned the new members, which must be committed for that.
+    [Fact]
+    public async Task A_server_that_is_no_member_is_recovered_with_one_other_but_not_with_two()
+    {
+        SaveMembers("s1", Last, _addresses[1..]);
+        SaveMembers("s2", Last, _addresses[1..]);
+        Assert.EndsWith(
+            $"with the engine dotnext, must list at most two servers, because server {_before["Server"]} is not a voter; "
+            + "the others can join afterwards with empty folders",
+            await RefuseAsync(_addresses),
+            StringComparison.Ordinal);
+
+        await RecoverAsync(_addresses[..2]);
+
+        Assert.Equal((Last + 2, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+        await RequireClusterAsync(_addresses[..2]);
+    }
+
+    // Committed members would be advertised, and other survivors could then elect a server that lacks this log.
+    [Fact]
+    public async Task The_recovery_of_a_voter_commits_nothing()
+    {
+        long commit = new StoredEntries(At("dotnext", "log")).ReadCheckpoint().Commit;
+
+        await RecoverAsync(_addresses[..2]);
+
+        Assert.Equal((commit, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+    }
+
+    [Theory]
+    [InlineData("inspect")]
+    [InlineData("verify")]
+    [InlineData("recover --yes --peers s1")]
+    public async Task What_a_server_would_refuse_is_reported_in_one_line(string command)
+    {
+        string log = At("dotnext", "log");
+        string page = Path.Combine("metadata", $"{Last / StoredEntries.EntriesPerPage}");
+        StoredFolder.Flip(log, page, Last % StoredEntries.EntriesPerPage * 64);
+        await RequireAsync(Data, $"--data-dir \"{Data}\": entry {Last} of the log in {log} is damaged. ");
+
+        File.Delete(At("dotnext", "members"));
+        await RequireAsync(Data, $"--data-dir \"{Data}\": {At("dotnext")} is missing or damaged. ");
+        await RequireAsync(At("server"), $"--data-dir \"{At("server")}\": must be the whole data directory, {Data}");
+
+        using FileDisk running = new(At("server"), _ => { });
+        Assert.Equal(
+            $"error: data folder {At("server")}: is in use by a running server; stop it first",
+            await InProcess.FailAsync(Data, null, ["storage", .. command.Split(' '), "--data-dir", Data]));
+
+        async Task RequireAsync(string directory, string problem)
+        {
+            string before = StoredFolder.Fingerprint(Data);
+            string line = await InProcess.FailAsync(Data, null, ["storage", .. command.Split(' '), "--data-dir", directory]);
+            Assert.StartsWith("error: " + problem, line, StringComparison.Ordinal);
+            Assert.Equal(before, StoredFolder.Fingerprint(Data));
+        }
+    }
+
+    [Fact]
+    public async Task An_interrupted_replacement_is_noted_and_left_as_it_is()
+    {
+        await RecoverAsync(_addresses[0]);
+        await File.WriteAllBytesAsync(At("dotnext", "log", "replacing"), BitConverter.GetBytes(Last + 1));
+        string before = StoredFolder.Fingerprint(Data);
+
+        (string text, _) = await InProcess.EndAsync(0, Data, null, "storage", "verify", "--data-dir", Data);
+
+        Assert.StartsWith($"note: entries {Last + 1} to {Last + 2}: a crash interrupted", text, StringComparison.Ordinal);
+        Assert.Equal(Last, (long)(await InspectAsync())["LastIndex"]!);
+        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+    }
+
+    private string At(params string[] names) => Path.Combine([Data, .. names]);
+
+    private async Task<JsonNode> InspectAsync(params string[] more) => JsonNode.Parse(
+        (await InProcess.EndAsync(0, Data, null, ["storage", "inspect", "--json", "--data-dir", Data, .. more])).Out)!;
+
+    private async Task<string> RecoverAsync(params string[] peers) => (await InProcess.EndAsync(
+        0, Data, null, "storage", "recover", "--data-dir", Data, "--yes", "--peers", string.Join(',', peers))).Out;
+
+    private async Task<string> RefuseAsync(params string[] peers)
+    {
+        string before = StoredFolder.Fingerprint(Data);
+        string line = await InProcess.FailAsync(
+            Data, null, "storage", "recover", "--data-dir", Data, "--yes", "--peers", string.Join(',', peers));
+        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+        return line;
+    }
+
+    private void SaveMembers(string server, long version, string[] names)
+    {
+        using MemberFile file = new(Path.Combine(_folder.Path, server, "dotnext", "members"));
+        Assert.True(file.Save(MemberList.Of(names), version));
+    }
+
+    private void RequireMembers(long version, string name)
+    {
+        using MemberFile file = new(At("dotnext", "members"));
+        Assert.Equal((version, name), (file.Version, MemberList.NameOf(Assert.Single(file.List.Members))));
+    }
+
+    // Starts s1 and the servers after it at these addresses. They must be the only voters, and have the stored settings.
+    private async Task RequireClusterAsync(params string[] addresses)
+    {
+        _servers = [.. addresses.Select((address, i) => Open($"s{i + 1}", new(address)))];
+        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await Quick.RetryAsync(
+            () => _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
+        Assert.Equal((ulong)_before["AutopilotIfAllApplied"]!["ModifyIndex"]!, settings.ModifyIndex.Value);
+        Assert.Equal(
+            addresses.Select(static address => $"{address} Voter"),
+            _servers[0].Status.Configuration.Servers.ToArray().Select(static one => $"{one.Address} {one.Suffrage}")
+                .Order(StringComparer.Ordinal));
+    }
+
+    private ServerHost Open(string name, ServerAddress address)
+    {
+        RaftServerOptions options = new()
+        {
+            Name = name,
+            Address = address,
+            DataFolder = Path.Combine(_folder.Path, name),
+            Engine = new DotNextEngine(),
+            Transport = received => _hub.Connect(address, received),
+        };
+        Quick.Configure(options);
+        return new ServerHost(options, new VariableStore());
+    }
+}
