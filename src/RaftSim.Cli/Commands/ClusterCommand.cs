@@ -47,6 +47,7 @@ internal static class ClusterCommand
         {
             display.MarkupLine($"Live page: [bold]{run.Addresses[0].Http}/ui/[/]");
             display.WriteLine($"Data: {run.Folder ?? "in memory"}");
+            display.WriteLine($"Engine: {run.Engine}");
             if (run.CaFile is not null)
             {
                 display.WriteLine($"Clients: export NOMAD_ADDR={run.Addresses[0].Http} NOMAD_CACERT={run.CaFile}");
@@ -59,6 +60,7 @@ internal static class ClusterCommand
         }
 
         AddressTable.Print(terminal, run.Addresses);
+        terminal.Out.WriteLine($"Engine: {run.Engine}");
         string trust = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
         terminal.Out.WriteLine(
             $"Try: curl {trust}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");

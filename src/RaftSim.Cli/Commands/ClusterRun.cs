@@ -30,6 +30,9 @@ internal sealed class ClusterRun : IAsyncDisposable
             ? null
             : OptionFile.PathOf(values.Text(KnownSettings.ClusterDataDir), terminal.Folder);
         _layout = ClusterLayout.Decide(values, Folder);
+
+        // One engine for all servers, including those that are added later or whose directory was emptied.
+        Engine = ServerSettings.EngineOf(values, Directory.Exists(Folder) ? Directory.EnumerateDirectories(Folder, "s?") : []);
         _certificates = TlsSettings.OpenForCluster(
             values, terminal, loggers, () => Path.Combine(Folder ?? _scratch.Path, "tls"));
         _access = new(values, terminal, loggers.CreateLogger<AccessFile>());
@@ -49,6 +52,9 @@ internal sealed class ClusterRun : IAsyncDisposable
 
     /// <summary>The folder that holds a folder for each server; <see langword="null"/>: everything is in memory.</summary>
     public string? Folder { get; }
+
+    /// <summary>The name of the consensus engine.</summary>
+    public string Engine { get; }
 
     /// <summary>The Raft servers.</summary>
     public LocalCluster Cluster { get; }
@@ -104,7 +110,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     {
         // They are called s1, s2, ….
         int position = int.Parse(server.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
-        ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster);
+        ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster, Engine);
         ServerSettings.ApplyTags(_values, position, _layout.FormedBy, server);
         (server.Certificates, server.SystemTime) = (_certificates, _terminal.Time);
         _values.Require(server);

@@ -42,7 +42,11 @@ internal static class ServerCommand
 
     private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
     {
-        RaftServerOptions options = ServerSettings.OfServer(values);
+        string[] directories = !values.Flag(KnownSettings.Ephemeral) && values.TextOrNull(KnownSettings.DataDir) is { } given
+            ? [OptionFile.PathOf(given, terminal.Folder)]
+            : [];
+        string engine = ServerSettings.EngineOf(values, directories);
+        RaftServerOptions options = ServerSettings.OfServer(values, engine);
         options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.Folder);
         using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
@@ -65,6 +69,7 @@ internal static class ServerCommand
             new AddressRow(
                 server.Name, $"{webs.Scheme}://{webs.Addresses[0]}", server.Address.Value, options.DataFolder ?? "memory"),
         ]);
+        terminal.Out.WriteLine($"Engine: {engine}");
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
         reload.Begin(server.Name, events, certificates, access);

@@ -106,7 +106,7 @@ public static class KnownSettings
 
     /// <summary>The consensus engine.</summary>
     public static Setting Engine { get; } = new("engine", General, "NAME",
-        "The consensus engine: builtin or dotnext. A data folder opens only with the engine that created it", "builtin")
+        "The consensus engine: builtin or dotnext. An existing data directory keeps the engine that created it", "builtin")
     {
         Choices = ["builtin", "dotnext"],
     };

@@ -14,7 +14,9 @@ internal static class ServerSettings
     /// <param name="values">The settings.</param>
     /// <param name="options">The options to change.</param>
     /// <param name="known">The settings of the command, with its defaults.</param>
-    public static void ApplyCommon(SettingValues values, RaftServerOptions options, IReadOnlyList<Setting> known)
+    /// <param name="engine">The result of <see cref="EngineOf"/>; <see langword="null"/> to use only the settings.</param>
+    public static void ApplyCommon(
+        SettingValues values, RaftServerOptions options, IReadOnlyList<Setting> known, string? engine = null)
     {
         AutopilotConfig autopilot = new();
         Set(values, autopilot, known);
@@ -24,13 +26,21 @@ internal static class ServerSettings
 
         // No release of this program has written commands other than those of variables.
         options.RefusesForeignCommands = true;
-        options.Engine = values.Text(KnownSettings.Engine) switch
+        options.Engine = (engine ?? values.Text(KnownSettings.Engine)) switch
         {
             "builtin" => null,
             "dotnext" => new DotNextEngine(),
             _ => throw values.Wrong(KnownSettings.Engine, "must be builtin or dotnext"),
         };
     }
+
+    /// <summary>Returns the name of the engine: the one that is set, else that of existing data, else the default.</summary>
+    /// <param name="values">The settings.</param>
+    /// <param name="directories">The data directories of the servers. They need not exist.</param>
+    public static string EngineOf(SettingValues values, IEnumerable<string> directories) =>
+        values.TextOrNull(KnownSettings.Engine) is null && directories.Any(OfflineLog.IsIn)
+            ? "dotnext"
+            : values.Text(KnownSettings.Engine);
 
     /// <summary>Sets every property of an object for which there is a setting.</summary>
     public static void Set(SettingValues values, object target, IReadOnlyList<Setting>? known = null)
@@ -47,7 +57,9 @@ internal static class ServerSettings
     }
 
     /// <summary>Creates the options of a server that runs in its own process.</summary>
-    public static RaftServerOptions OfServer(SettingValues values)
+    /// <param name="values">The settings.</param>
+    /// <param name="engine">The result of <see cref="EngineOf"/>; <see langword="null"/> to use only the settings.</param>
+    public static RaftServerOptions OfServer(SettingValues values, string? engine = null)
     {
         RaftServerOptions options = new()
         {
@@ -57,7 +69,7 @@ internal static class ServerSettings
         };
 
         // A free port was not the address of a former self, so the server has nothing to listen for.
-        ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer);
+        ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer, engine);
         ApplyTags(values, options);
         options.Ephemeral = values.Flag(KnownSettings.Ephemeral);
         if (!options.Ephemeral)

@@ -11,13 +11,42 @@ public sealed class EngineTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("server --engine builtin --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir")]
-    public async Task A_folder_of_dotnext_is_rejected_by_everything_else(string command)
+    [ClassData(typeof(Engines))]
+    public async Task The_data_directory_decides_the_engine_of_a_server(string engine)
+    {
+        string[] server = ["server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--data-dir", "s1"];
+        await StartAsync(engine, engine == Engines.Builtin ? server : [.. server, "--engine", engine]);
+        await StartAsync(engine, server);
+        await StartAsync(Engines.Builtin, [.. server, "--ephemeral"]);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_data_directory_decides_the_engine_of_a_cluster_even_for_an_emptied_server(string engine)
+    {
+        string[] cluster = ["cluster", "--servers", "2", .. ClusterCommandTests.Timings];
+        await StartAsync(engine, engine == Engines.Builtin ? cluster : [.. cluster, "--engine", engine]);
+        string emptied = Path.Combine(_folder.Path, "raftsim-data", "s1");
+        Directory.Delete(emptied, recursive: true);
+
+        await StartAsync(engine, cluster);
+
+        Assert.Equal(engine, EngineMark.Read(emptied) ?? Engines.Builtin);
+    }
+
+    [Theory]
+    [InlineData("--engine builtin", null)]
+    [InlineData("--engine builtin", "dotnext")]
+    [InlineData("", "builtin")]
+    public async Task A_folder_of_dotnext_is_rejected_by_the_built_in_engine(string option, string? variable)
     {
         string data = await MakeAsync(Engines.DotNext);
         string before = StoredFolder.Fingerprint(data);
 
-        string line = await InProcess.FailAsync(_folder.Path, null, [.. command.Split(' '), data]);
+        string line = await InProcess.FailAsync(
+            _folder.Path,
+            variable is null ? null : new Dictionary<string, string>(StringComparer.Ordinal) { ["RAFTSIM_ENGINE"] = variable },
+            [.. $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {option}".TrimEnd().Split(' '), "--data-dir", data]);
 
         Assert.Contains("belongs to the engine dotnext, not to the built-in one", line, StringComparison.Ordinal);
         Assert.Equal(before, StoredFolder.Fingerprint(data));
@@ -46,6 +75,14 @@ public sealed class EngineTests : IDisposable
         string line = await InProcess.FailAsync(
             _folder.Path, null, ["cluster", "--ephemeral", "--base-port", "0", .. options.Split(' ')]);
         Assert.Contains(reason, line, StringComparison.Ordinal);
+    }
+
+    // Runs a command until its banner names the engine.
+    private async Task StartAsync(string engine, string[] command)
+    {
+        await using InProcess run = InProcess.Start(_folder.Path, command);
+        Assert.Equal($"Engine: {engine}", (await run.Out.WaitForAsync("Engine: ")).TrimEnd('\n'));
+        Assert.Equal(0, await run.InterruptAsync());
     }
 
     // Returns the folder of a stopped server, which was the only one in its cluster.
