@@ -19,6 +19,9 @@ internal sealed record ClusterView
     /// <summary>Its Raft id; empty if it never answered.</summary>
     public string Id { get; init; } = "";
 
+    /// <summary>The name of its consensus engine; empty if it is not known.</summary>
+    public string Engine { get; init; } = "";
+
     /// <summary>Why the asked server does not answer; empty if it does.</summary>
     public string Silence { get; init; } = "";
 

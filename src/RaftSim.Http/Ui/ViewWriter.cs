@@ -27,6 +27,7 @@ internal static class ViewWriter
         view = view with
         {
             Id = status.Self.ToString(),
+            Engine = agent.Setup?.Engine ?? "",
             Leader = view.NoLeaderSince is null ? status.Leader.ToString() : "",
             Term = (long)status.Term.Value,
             Applied = status.Applied.Value,

@@ -32,6 +32,9 @@ internal sealed record StatusAnswers
     /// <summary>Autopilot's explanation, which Nomad does not have.</summary>
     public JsonFields? Explanation { get; init; }
 
+    /// <summary>The consensus engine of the asked server, which Nomad does not report.</summary>
+    public string? Engine { get; init; }
+
     /// <summary>The right that the token lacks for the most useful part; null if it has it.</summary>
     public string? MissingRight { get; init; }
 
@@ -59,7 +62,8 @@ internal sealed record StatusAnswers
         Task<ApiReply> peers = GetAsync("/v1/status/peers?stale");
         Task<ApiReply> raft = GetAsync(RaftConfiguration.Path + "?stale");
         Task<ApiReply> members = GetAsync(MemberList.Path);
-        await Task.WhenAll(leader, health, explanation, settings, peers, raft, members);
+        Task<ApiReply> self = GetAsync("/v1/agent/self");
+        await Task.WhenAll(leader, health, explanation, settings, peers, raft, members, self);
         string confirmed = (await leader).TryRead(static address => address.Text) ?? "";
         (ApiReply best, string right) = confirmed.Length > 0 ? (await health, "operator:read") : (await members, "node:read");
         return new()
@@ -72,6 +76,9 @@ internal sealed record StatusAnswers
             Settings = (await settings).TryRead(AutopilotConfiguration.Read),
             Health = confirmed.Length > 0 ? (await health).TryRead(ClusterHealth.Read) : null,
             Explanation = (await explanation).TryRead(JsonFields.Whole),
+            Engine = (await self).TryRead(static agent => agent["config"]["RaftSim"][nameof(Engine)].Text) is [_, ..] engine
+                ? engine
+                : null,
             MissingRight = best.Status == 403 ? right : null,
         };
 

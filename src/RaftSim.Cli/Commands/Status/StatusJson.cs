@@ -22,6 +22,7 @@ internal static class StatusJson
         ["Summary"] = summary,
         ["Leader"] = status?.Leader,
         ["FailureTolerance"] = status?.FailureTolerance,
+        ["Engine"] = status?.Answers.Engine,
         ["Upgrade"] = status is null ? null : AutopilotPlans.UpgradeOf(status),
         ["Autopilot"] = Texts(status is null ? [] : AutopilotPlans.Of(status)),
         ["Next"] = Texts(status is null ? [] : StatusAdvice.For(status)),

@@ -21,6 +21,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
         [
             .. Section("Leader", [LeaderOf(status)], 2),
             .. Section("Voters", [VotersOf(status)], 1),
+            .. Section("Engine", [status.Answers.Engine], 1),
             .. Section("Upgrade", [AutopilotPlans.UpgradeOf(status)], 2),
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];

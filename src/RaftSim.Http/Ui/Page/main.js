@@ -56,6 +56,8 @@ function showAll() {
   show(byId("all"), true);
   show(byId("parts"), true);
   say(byId("name"), now.Server);
+  say(byId("engine"), `engine ${now.Engine}`);
+  show(byId("engine"), Boolean(now.Engine));
   show(byId("forget"), access.NeedsToken && token() !== "");
   show(byId("join"), !now.Silence);
   showSettings(now, access.MayConfigure && !now.Silence);

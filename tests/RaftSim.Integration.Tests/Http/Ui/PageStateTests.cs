@@ -22,6 +22,15 @@ public sealed class PageStateTests
         Assert.Null(now["NoLeaderSince"]);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_page_receives_the_engine(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, engine: engine);
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        Assert.Equal(engine, (string?)(await ReadAsync(api))["Now"]!["Engine"]);
+    }
+
     [Fact]
     public async Task A_lost_leader_is_reported_with_its_time()
     {

@@ -25,7 +25,13 @@ public sealed class StatusCommandTests
         await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");
         await api.StartAsync();
 
-        await UntilAsync(0, "3 of 3 healthy, 2 needed: failure tolerance 1");
+        await UntilAsync(0, "3 of 3 healthy, 2 needed: failure tolerance 1", $"\nEngine     {engine}\n");
+        await using (InProcess json = InProcess.Start(".", "status", "-json", "-address", api.Urls.Single()))
+        {
+            await json.EndAsync();
+            Assert.Equal(engine, (string?)JsonNode.Parse(json.Out.Text)!["Engine"]);
+        }
+
         await others[1].KillAsync();
         await UntilAsync(
             2,
@@ -51,6 +57,7 @@ public sealed class StatusCommandTests
         (string json, string error) = await InProcess.EndAsync(
             3, ".", null, "status", "-json", "-timeout=1m", "-address", api.Urls.Single());
         Assert.Equal(("no-leader", ""), ((string?)JsonNode.Parse(json)!["Verdict"], error));
+        Assert.Contains("\"Engine\":null", json, StringComparison.Ordinal);
         Assert.All(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
     }
 
