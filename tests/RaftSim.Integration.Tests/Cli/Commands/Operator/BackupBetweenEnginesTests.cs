@@ -1,0 +1,75 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Variables;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests the commands with which docs/OPERATIONS.md moves a cluster to the other engine.</summary>
+public sealed class BackupBetweenEnginesTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(Engines.Builtin, Engines.DotNext, false)]
+    [InlineData(Engines.DotNext, Engines.Builtin, false)]
+    [InlineData(Engines.Builtin, Engines.DotNext, true)]
+    [InlineData(Engines.DotNext, Engines.Builtin, true)]
+    public async Task Variables_and_settings_move_to_the_other_engine(string from, string to, bool isLoneSurvivor)
+    {
+        await using (LocalCluster old = await StartAsync(from))
+        {
+            await using WebApplication api = await ServeAsync(old);
+            await RunAsync(api, "operator autopilot set-config -max-trailing-logs=4711");
+            await RunAsync(api, "var put app/db host=db1");
+            if (isLoneSurvivor)
+            {
+                // A follower applies a write later than the leader acknowledges it.
+                LogIndex written = old.Servers.Max(static server => server.Status.Commit);
+                await Quick.UntilAsync(old, () => old.Servers[0].Status.Applied >= written);
+                await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+                await Quick.UntilAsync(old, () => old.Servers[0].Status.Leader.IsNone);
+            }
+
+            await RunAsync(api, $"operator snapshot save {(isLoneSurvivor ? "-stale " : "")}move.snap");
+        }
+
+        await using LocalCluster cluster = await StartAsync(to);
+        await using WebApplication next = await ServeAsync(cluster);
+        await RunAsync(next, "operator snapshot restore move.snap");
+
+        JsonNode variable = JsonNode.Parse(await RunAsync(next, "var get -out=json app/db"))!;
+        Assert.Equal("db1", (string?)variable["Items"]!["host"]);
+        string settings = await RunAsync(next, "operator autopilot get-config");
+        Assert.Contains("MaxTrailingLogs = 4711\n", settings, StringComparison.Ordinal);
+        await RunAsync(next, $"var put -check-index={variable["ModifyIndex"]} app/db host=db2");
+        Assert.Equal("db2", (await RunAsync(next, "var get -item=host app/db")).TrimEnd('\n'));
+    }
+
+    private static async Task<LocalCluster> StartAsync(string engine)
+    {
+        LocalCluster cluster = await Quick.StartAsync(
+            stateMachine: static _ => new VariableStore(), configure: Quick.KeepDeadServers, engine: engine);
+        await Quick.SettledAsync(cluster);
+        return cluster;
+    }
+
+    private static async Task<WebApplication> ServeAsync(LocalCluster cluster)
+    {
+        WebApplication api = OperatorWebHost.Create(cluster.Servers[0], "127.0.0.1:0");
+        api.MapVariables(cluster.Servers[0]);
+        await api.StartAsync();
+        return api;
+    }
+
+    private async Task<string> RunAsync(WebApplication api, string command)
+    {
+        Dictionary<string, string> variables = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = api.Urls.Single() };
+        return (await InProcess.EndAsync(
+            0, _folder.Path, terminal => terminal with { Environment = variables }, command.Split(' '))).Out;
+    }
+}
