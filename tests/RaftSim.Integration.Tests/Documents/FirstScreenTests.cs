@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
@@ -22,15 +23,17 @@ public sealed partial class FirstScreenTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
-    public async Task The_commands_work_in_their_order()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_commands_work_in_their_order(string engine)
     {
-        Assert.StartsWith(Run, _commands[0], StringComparison.Ordinal);
+        Assert.Equal(Run + "cluster --engine dotnext", _commands[0]);
+        string[] start = engine == Engines.DotNext ? _commands[0][Run.Length..].Split(' ') : ["cluster"];
         Assert.Equal("dotnet test RaftSim.sln", _commands.Where(static line => line is ['d', ..]).ElementAt(1));
         await using FakeScreen screen = new();
-        await using InProcess cluster = InProcess.StartWith(
-            _folder.Path, screen.Connect, [.. _commands[0][Run.Length..].Split(' '), "--base-port", "0"]);
+        await using InProcess cluster = InProcess.StartWith(_folder.Path, screen.Connect, [.. start, "--base-port", "0"]);
         string text = await screen.WaitForAsync(static text => Healthy().Count(text) == 3);
+        Assert.Contains($"Engine: {engine}\n", text, StringComparison.Ordinal);
         string[] addresses = [.. Healthy().Matches(text).Select(static found => found.Groups["address"].Value)];
 
         string[] curls = [.. _commands.Where(static line => line.StartsWith("curl ", StringComparison.Ordinal))
@@ -38,8 +41,11 @@ public sealed partial class FirstScreenTests : IDisposable
 
         Assert.Contains("\"MaxTrailingLogs\":250", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
         Assert.Equal("true", await SampleShell.RunAsync(curls[1], addresses));
-        Assert.Equal("false", await SampleShell.RunAsync(curls[1], addresses));
-        Assert.Contains("\"MaxTrailingLogs\":500", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
+        JsonNode changed = JsonNode.Parse(await SampleShell.RunAsync(curls[0], addresses))!;
+        Assert.Equal(500, (int)changed["MaxTrailingLogs"]!);
+        string checkAndSet = curls[1].Replace(" -d ", $"?cas={changed["ModifyIndex"]} -d ", StringComparison.Ordinal);
+        Assert.Equal("true", await SampleShell.RunAsync(checkAndSet, addresses));
+        Assert.Equal("false", await SampleShell.RunAsync(checkAndSet, addresses));
         Assert.StartsWith(
             """{"FailureTolerance":1,"Healthy":true""",
             await SampleShell.RunAsync(curls[2], addresses),
