@@ -20,11 +20,13 @@ public sealed class OutputDigestTests
             Enumerable.Range(0, kind is ServerMessageKind.Forward or ServerMessageKind.ForwardReply ? 100 : 4)
                 .Select(_ => samples.Envelope(kind)));
 
-        // The receiver fills in RaftMessage.Disk, and only the leader's own state has UpgradeInfo.Start.
+        // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
+        // UpgradeInfo.Start.
         Assert.Equal(
             [
                 "Announcement.Rejection", "AutopilotExplanation.Problem", "ErrorReply.Text", "PastAutopilotEvent.Text",
-                "RaftMessage.Disk", "ServerExplanation.HealthReason", "ServerExplanation.Outlook", "UpgradeInfo.Start",
+                "RaftMessage.Disk", "ServerExplanation.HealthReason", "ServerExplanation.Outlook", "ServerStats.StalledFor",
+                "UpgradeInfo.Start",
             ],
             Ignored(envelopes, envelope => digest.Of(envelope)));
     }
