@@ -13,10 +13,11 @@ namespace RaftSim.DotNext;
 /// </remarks>
 internal sealed class NodeBootstrap
 {
-    // The server stores these values for the engine, as the term of its hard state. They mean that it belongs to a
-    // cluster, and that DotNext's own files exist.
+    /// <summary>The term of the server's own hard state that means that DotNext's files exist.</summary>
+    public const ulong HasFiles = 2;
+
+    // The term before that, which means that the server belongs to a cluster.
     private const ulong IsMember = 1;
-    private const ulong HasFiles = 2;
 
     private readonly Queue<LogBatch> _toWrite = new();
     private readonly ConsensusStart _start;

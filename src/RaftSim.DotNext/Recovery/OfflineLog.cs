@@ -12,9 +12,6 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed class OfflineLog
 {
-    // The term in the server's own log from which DotNext's files must exist: see DotNextConsensus.
-    private const ulong HasFiles = 2;
-
     private static readonly string _engine = new DotNextEngine().Name;
 
     private readonly StoredEntries _entries;
@@ -38,7 +35,7 @@ internal sealed class OfflineLog
 
         LogFolder folder = new(LogPath);
         bool hasFiles = folder.Exists && MembersVersion >= MemberFile.Provisional;
-        if (!hasFiles && server.State.HardState.Term.Value >= HasFiles)
+        if (!hasFiles && server.State.HardState.Term.Value >= NodeBootstrap.HasFiles)
         {
             throw new ServerFailedException(
                 $"{engine} is missing or damaged. Empty the whole data folder, so that this server joins as a new one");
