@@ -67,9 +67,12 @@ internal sealed class NodeBootstrap
     /// An earlier release formed a cluster of one member, which committed entries alone. There, servers with the first
     /// configuration and empty logs would be a second majority. The version of the members shows which kind it is.
     /// </remarks>
-    public LogEntry? ConfigurationToSend => _first is not null && (Node is null || Node.Members.Version == MemberFile.First)
-        ? _first
-        : _committed.IsReplicated ? new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload) : null;
+    public LogEntry? ConfigurationToSend => _first switch
+    {
+        not null when Node is null || Node.Members.Version == MemberFile.First => _first,
+        _ when _committed.IsReplicated => new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload),
+        _ => null,
+    };
 
     /// <summary>Whether entries that must be handed out before the server continues are still in the log.</summary>
     public bool IsReplaying(LogIndex handedOut) => Node is not null && (_replayEnd is not { } end || handedOut < end.Skip);

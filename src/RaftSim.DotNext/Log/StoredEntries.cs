@@ -195,8 +195,7 @@ internal sealed class StoredEntries(string path)
     }
 
     private long FirstPageOf(string kind) => new DirectoryInfo(Path.Combine(path, kind)).EnumerateFiles()
-        .Select(static file => uint.TryParse(file.Name, CultureInfo.InvariantCulture, out uint page) ? page : default(uint?))
-        .Min() ?? 0;
+        .Min(static file => uint.TryParse(file.Name, CultureInfo.InvariantCulture, out uint page) ? page : default(uint?)) ?? 0;
 
     private Slot SlotOf(long index) => new(
         PageOf(Metadata, index / EntriesPerPage, MetadataPageBytes).AsMemory((int)(index % EntriesPerPage) * SlotBytes));

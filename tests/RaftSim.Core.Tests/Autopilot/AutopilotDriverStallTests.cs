@@ -1,4 +1,3 @@
-using RaftSim.Autopilot;
 using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
 
 namespace RaftSim.Tests.Autopilot;

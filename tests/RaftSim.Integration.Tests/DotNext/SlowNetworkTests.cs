@@ -82,10 +82,12 @@ public sealed class SlowNetworkTests
     }
 
     private Task<LocalCluster> StartAsync(Action<RaftServerOptions> configure) => Quick.StartAsync(
-        stateMachine: static _ => new SumMachine(), engine: Engines.DotNext, configure: options =>
+        stateMachine: static _ => new SumMachine(),
+        configure: options =>
         {
             configure(options);
             Quick.KeepDeadServers(options);
             _network.Attach(options);
-        });
+        },
+        engine: Engines.DotNext);
 }
