@@ -6,9 +6,9 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The consensus of a server on DotNext, for use by the server's loop: a facade over the parts that DESIGN.md lists. DotNext works
-/// on its own threads. Its results appear at the next <see cref="Tick"/> or <see cref="TryTakeReady"/>, so that nothing changes
-/// in the middle of a step.
+/// The consensus of a server on DotNext, for use by the server's loop: a facade over the parts that DESIGN.md lists. DotNext
+/// works on its own threads. Its results appear at the next <see cref="Tick"/> or <see cref="TryTakeReady"/>, so that nothing
+/// changes in the middle of a step.
 /// </summary>
 internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 {
