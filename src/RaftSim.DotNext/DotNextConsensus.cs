@@ -379,7 +379,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         {
             if (entry.Kind == EntryKind.Configuration)
             {
-                _peers.Retain(_committed.Current);
+                _peers.NoteConfiguration(_committed.Current, _leadership is not null);
             }
             else if (entry.Kind == EntryKind.Noop && entry.Term == _leadership?.Term)
             {

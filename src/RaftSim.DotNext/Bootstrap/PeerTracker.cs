@@ -62,10 +62,13 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
             ? level >= PeerHeartbeat.NonVoterLevel
             : configuration.HasNonVoters));
 
-    /// <summary>Forgets the servers that are no longer configured.</summary>
-    public void Retain(NamedConfiguration configuration)
+    /// <summary>
+    /// Forgets the servers that are no longer configured. A follower forgets all: it seldom hears the others, so the leader's
+    /// record in the configuration is newer.
+    /// </summary>
+    public void NoteConfiguration(NamedConfiguration configuration, bool leads)
     {
-        foreach (DiskId disk in _levels.Keys.Where(disk => configuration.NameOf(disk) is null).ToArray())
+        foreach (DiskId disk in _levels.Keys.Where(disk => !leads || configuration.NameOf(disk) is null).ToArray())
         {
             _levels.Remove(disk);
         }

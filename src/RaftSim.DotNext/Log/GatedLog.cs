@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -22,6 +23,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     // The log's signal after a flush wakes only one waiter.
     private readonly SemaphoreSlim _flushing = new(1, 1);
     private readonly AsyncLocal<SentEntries?> _sent = new();
+
+    // The senders whose last request has failed.
+    private readonly ConditionalWeakTable<object, object?> _unresponsive = [];
     private readonly Lock _confirming = new();
     private readonly CommittedEntries _entries;
     private readonly LogFolder _folder;
@@ -92,11 +96,27 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     }
 
     /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were dropped.</summary>
-    public ValueTask<Result<ReplicationStatus>> SendAsync(SentEntries message, long from, long to, CancellationToken token)
+    public async ValueTask<Result<ReplicationStatus>> SendAsync(SentEntries message, long from, long to, CancellationToken token)
     {
         _entries.Offer(from);
-        return message.SendAsync(this, from, to, token);
+        try
+        {
+            Result<ReplicationStatus> response = await message.SendAsync(this, from, to, token).ConfigureAwait(false);
+            _unresponsive.Remove(message.Sender);
+            return response;
+        }
+        catch
+        {
+            _unresponsive.TryAdd(message.Sender, null);
+            throw;
+        }
     }
+
+    /// <summary>
+    /// Returns the size of a sender's next message. After a failed request it is empty, or the leader would read the same entries
+    /// in every round while a follower is down.
+    /// </summary>
+    public AppendLimits LimitsFor(object sender) => _unresponsive.TryGetValue(sender, out _) ? AppendLimits.Probe : Limits;
 
     /// <summary>Waits until the committed entries have been applied. <see cref="LogFolder"/> has checked them.</summary>
     public override Task InitializeAsync(CancellationToken token = default) =>
@@ -257,7 +277,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return ReadAsync(reader, startIndex, endIndex, token);
         }
 
-        SentEntries sent = new(sender, LedTerm, Limits);
+        SentEntries sent = new(sender, LedTerm, LimitsFor(sender));
         _sent.Value = sent;
         return SendToMemberAsync();
 

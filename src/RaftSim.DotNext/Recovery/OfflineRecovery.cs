@@ -17,7 +17,8 @@ namespace RaftSim.DotNext;
 //    has replicated the new list. A server advertises only committed members, and the list is committed here only for one or two
 //    survivors, where every majority includes this server.
 // 3. No survivor is elected. A server gives votes only to its members, and reaches others only by its committed configuration.
-//    If these do not suffice, the entries are committed here; with more than two survivors, the recovery is refused.
+//    The members of another survivor are not known here, so with two survivors the entries are always committed. With more, the
+//    recovery is refused if this directory shows such a problem, and a note says what to do about one that it does not show.
 // 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the log.
 //    The stored version may be beyond the log, because lists also arrive outside it. Empty entries then fill the gap.
 // 5. An interruption leaves members that the log does not explain. The order is term, member list, configuration, commit index,
@@ -60,7 +61,14 @@ internal sealed class OfflineRecovery
     [
         "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
             + "or is recovered too, can end with a different state than the others",
+        .. IsCommitted ? [] : (string[])
+        [
+            "servers that have missed the promotion of this one do not vote for it; if no leader is elected, stop them and "
+                + "recover this server again with at most one other",
+        ],
     ];
+
+    private bool IsCommitted => _needsCommit is not null || _after.Servers.Count == CommittedSurvivorsMax;
 
     /// <summary>Prepares a recovery. Returns <see langword="null"/> and the reason if this is not possible.</summary>
     /// <param name="log">The log.</param>
@@ -110,7 +118,7 @@ internal sealed class OfflineRecovery
 
         // DotNext stores the commit index at the latest when the log is closed, and does not report a failure there.
         (long commit, long last) = new StoredEntries(_log.LogPath).ReadCheckpoint();
-        if (last != _listIndex + 1 || (_needsCommit is not null && commit != last))
+        if (last != _listIndex + 1 || (IsCommitted && commit != last))
         {
             throw new DataFolderException(_log.LogPath, "cannot be written: its checkpoint was not updated");
         }
@@ -161,7 +169,7 @@ internal sealed class OfflineRecovery
         BinaryLogEntry configuration = new() { Content = _after.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
         long last = await log.AppendAsync(configuration).ConfigureAwait(false);
         await log.FlushAsync().ConfigureAwait(false);
-        if (_needsCommit is not null)
+        if (IsCommitted)
         {
             folder.EmptyDriveCache();
             await log.CommitAsync(last).ConfigureAwait(false);

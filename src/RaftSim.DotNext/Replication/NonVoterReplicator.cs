@@ -92,7 +92,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             long[] terms =
                 next > 1 ? await Log.ReadAsync(TermsOf.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
             _message = (next - 1, terms[0], CommitIndex);
-            SentEntries sent = new(this, _term, Log.Limits);
+            SentEntries sent = new(this, _term, Log.LimitsFor(this)) { NeverHoldsLock = true };
             Result<ReplicationStatus> response = await Log.SendAsync(sent, next, _message.Commit, token).ConfigureAwait(false);
             _confirmed = sent.Confirmed;
             return response;

@@ -19,6 +19,13 @@ internal sealed class SentEntries(
     private const long BytesUnderLockMax = 64 << 10;
 
     private BufferedEntry[]? _copies;
+    private SnapshotEnd? _snapshot;
+
+    /// <summary>Stands for the follower, for one term.</summary>
+    public object Sender => sender;
+
+    /// <summary>Whether even a small message is sent after the read, so that this follower can never delay the leader.</summary>
+    public bool NeverHoldsLock { get; init; }
 
     /// <summary>The end of the log that the follower has confirmed, or 0.</summary>
     public long Confirmed { get; private set; }
@@ -33,6 +40,11 @@ internal sealed class SentEntries(
     public async ValueTask<Result<ReplicationStatus>> SendAsync(WriteAheadLog log, long from, long to, CancellationToken token)
     {
         Result<ReplicationStatus> response = await log.ReadAsync(this, from, to, token).ConfigureAwait(false);
+        if (_snapshot is not null)
+        {
+            return await SendAsync<SnapshotEnd, SnapshotEnd[]>([_snapshot], _snapshot.Index, token).ConfigureAwait(false);
+        }
+
         return _copies is null
             ? response
             : await SendAsync<BufferedEntry, BufferedEntry[]>(_copies, null, token).ConfigureAwait(false);
@@ -47,7 +59,11 @@ internal sealed class SentEntries(
         (int count, long bytes) = snapshotIndex is null ? limits.Fit<TEntry, TList>(entries) : (entries.Count, 0);
         IsPartial = count < entries.Count;
         Result<ReplicationStatus> response = default;
-        if (bytes > BytesUnderLockMax)
+        if (NeverHoldsLock && snapshotIndex is { } end)
+        {
+            _snapshot = new(new(new((ulong)end), new((ulong)entries[0].Term)));
+        }
+        else if (NeverHoldsLock || bytes > BytesUnderLockMax)
         {
             _copies = new BufferedEntry[count];
             for (int i = 0; i < count; i++)
@@ -98,13 +114,16 @@ internal sealed class SentEntries(
     }
 }
 
-/// <summary>The size of one message to a follower, which always has room for one entry.</summary>
+/// <summary>The size of one message to a follower.</summary>
 /// <param name="Entries">The maximum number of entries.</param>
-/// <param name="Bytes">The maximum of their payloads.</param>
+/// <param name="Bytes">The maximum of their payloads. The first entry may exceed it.</param>
 internal readonly record struct AppendLimits(int Entries, long Bytes)
 {
     /// <summary>No limits.</summary>
     public static AppendLimits None => new(int.MaxValue, long.MaxValue);
+
+    /// <summary>No entries.</summary>
+    public static AppendLimits Probe => default;
 
     /// <summary>Returns how many of the first entries fit, and their bytes.</summary>
     /// <typeparam name="TEntry">The type of the entries.</typeparam>

@@ -138,6 +138,25 @@ public sealed class GatedLogTests : IDisposable
     }
 
     [Fact]
+    public async Task After_a_failed_request_a_member_gets_no_entries_until_it_responds()
+    {
+        await using GatedLog log = Open(nameof(LogGuards.None));
+        await AppendAsync(log, 1, 2, 3);
+        Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 0)) { IsDown = true };
+        await Assert.ThrowsAsync<IOException>(ReplicateAsync);
+        member.IsDown = false;
+
+        Assert.Equal(0, await ReplicateAsync());
+        Assert.Equal(log.LastEntryIndex, await ReplicateAsync());
+
+        async Task<int> ReplicateAsync()
+        {
+            await ((IAuditTrail<IRaftLogEntry>)log).ReadAsync(member, 1, log.LastEntryIndex, CancellationToken.None);
+            return member.Received;
+        }
+    }
+
+    [Fact]
     public async Task Entries_that_an_interrupted_message_replaced_are_gone_from_the_disk()
     {
         await using (GatedLog log = Open(nameof(LogGuards.None)))
@@ -201,10 +220,12 @@ public sealed class GatedLogTests : IDisposable
             where TList : IReadOnlyList<TEntry>
         {
             Received = entries.Count;
-            return ValueTask.FromResult(answer);
+            return IsDown ? throw new IOException("refused") : ValueTask.FromResult(answer);
         }
 
         public int Received { get; private set; }
+
+        public bool IsDown { get; set; }
     }
 
     // A message that ends with an error, as when a connection breaks.

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using DotNext.Net.Cluster.Consensus.Raft;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Autopilot;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -42,6 +44,25 @@ public sealed class NonVoterTests
 
         Task ReportedAsync(string text) =>
             Quick.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
+    }
+
+    // s2 ran an earlier release when s1 last heard it. A later leader has recorded its upgrade.
+    [Fact]
+    public void A_follower_prefers_the_configuration_to_what_it_has_heard_before()
+    {
+        DiskId[] disks = [new(0, 1), new(0, 2)];
+        Configuration servers = new([
+            new(new("s1"), new("s1:1"), disks[0], Suffrage.Voter, new(1)),
+            new(new("s2"), new("s2:1"), disks[1], Suffrage.Voter, new(1))]);
+        NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, hasNonVoters: true);
+        PeerTracker peers = new("s1", NullLogger.Instance, Duration.Seconds(1));
+        PeerHeartbeat old = new() { Level = 0 };
+        peers.NoteHeartbeat(old.ToMessage(new("s2"), new("s1")) with { Disk = disks[1] }, old, default, default);
+        Assert.False(peers.AllSupportNonVoters(recorded, disks[0]));
+
+        peers.NoteConfiguration(recorded, leads: false);
+
+        Assert.True(peers.AllSupportNonVoters(recorded, disks[0]));
     }
 
     // A former voter may have campaigned before it lost its vote.

@@ -143,13 +143,24 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync(_addresses[..2]);
     }
 
-    // Committed members would be advertised, and other survivors could then elect a server that lacks this log.
     [Fact]
-    public async Task The_recovery_of_a_voter_commits_nothing()
+    public async Task A_survivor_that_has_missed_the_promotion_of_the_recovered_server_elects_it()
     {
-        long commit = new StoredEntries(At("dotnext", "log")).ReadCheckpoint().Commit;
+        SaveMembers("s2", Last, _addresses[1..]);
 
         await RecoverAsync(_addresses[..2]);
+
+        await RequireClusterAsync(_addresses[..2]);
+    }
+
+    // Committed members would be advertised, and other survivors could then elect a server that lacks this log.
+    [Fact]
+    public async Task A_recovery_with_three_survivors_commits_nothing()
+    {
+        long commit = new StoredEntries(At("dotnext", "log")).ReadCheckpoint().Commit;
+        SaveMembers("s1", Last, [.. _addresses, "127.0.0.1:24131"]);
+
+        Assert.Contains("if no leader is elected, stop them", await RecoverAsync(_addresses), StringComparison.Ordinal);
 
         Assert.Equal((commit, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
     }
