@@ -77,8 +77,7 @@ internal sealed class OfflineRecovery
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
     {
-        bool isInForce = log.MembersVersion >= log.LastMemberList
-            && log.Members.Members.SetEquals(log.Latest.Names.Select(MemberList.EndPointOf));
+        bool isInForce = log.MembersVersion >= log.LastMemberList && log.Members.HasExactly(log.Latest.Names);
         if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInForce, listed, prng, out problem) is not { } plan)
         {
             return null;
@@ -128,8 +127,7 @@ internal sealed class OfflineRecovery
         file.Save(members, _listIndex);
     }
 
-    private bool IsMember(string name) =>
-        _log.MembersVersion > MemberFile.Provisional && _log.Members.Members.Contains(MemberList.EndPointOf(name));
+    private bool IsMember(string name) => _log.MembersVersion > MemberFile.Provisional && _log.Members.Contains(name);
 
     private string? WhyNotElectable(ConfiguredServer self)
     {
