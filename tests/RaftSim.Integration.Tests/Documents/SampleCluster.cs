@@ -53,8 +53,9 @@ internal sealed partial class SampleCluster : IAsyncDisposable
             await _screen.WaitForAsync(static text => Refusal().IsMatch(text) && Unhealthy().IsMatch(text));
         }
 
+        // The keys are drawn last, so a screen without them is in the middle of a redraw.
         string output = command is Command
-            ? _screen.Text
+            ? await _screen.WaitForAsync(static text => text.Contains("Ctrl+C stop all", StringComparison.Ordinal))
             : await SampleShell.RunAsync(Translate(command, _addresses), _http);
         return Translate(output, [.. _addresses.Select(static pair => (pair.Real, pair.Shown))]);
     }
