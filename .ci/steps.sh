@@ -38,7 +38,7 @@ run_tests() {
   shift
   mkfifo "$work/$name.pipe"
   tee "$work/$name.results" < "$work/$name.pipe" &
-  step "$name" env Lint=true dotnet test RaftSim.sln "$@" > "$work/$name.pipe"
+  step "$name" env Lint=true dotnet test RaftSim.sln "$@" > "$work/$name.pipe" 2>&1
   wait
   read -r passing failing skipped projects < <(awk '
     match($0, /^(Passed|Failed|Skipped)! +- Failed: +[0-9]+, Passed: +[0-9]+, Skipped: +[0-9]+/) {
