@@ -404,7 +404,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             LeaderTerm = Leads ? Term : Term.Zero,
             ElectedTerm = !Leads && Node?.Log.LedTerm == (long)Term.Value ? Term : Term.Zero,
             Configuration = _bootstrap.ConfigurationToSend,
-            Members = _leadership is null ? Node?.CommittedMembers : null,
+            Members = _leadership is null && Node is { } node ? MemberAdvertisement.Of(node) : null,
             Level = _level,
             SentAt = _now,
         };
@@ -427,13 +427,9 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             return;
         }
 
-        // DotNext learns of a new member only from a leader, and refuses its requests for votes until then. If that member has
-        // the longest log, no server could be elected. The newer members are safe to use: their entry is committed, so every
-        // majority of them has a server with that entry, which votes for no shorter log.
-        if (_leadership is null && heartbeat.Members is var (bytes, version) && version > node.Members.Version
-            && MemberList.TryDecode(bytes) is { } list)
+        if (_leadership is null)
         {
-            node.Members.Save(list, version);
+            heartbeat.Members?.ApplyTo(node);
         }
 
         _messages.Add(PeerHeartbeat.ResponseTo(message, _level));

@@ -21,8 +21,8 @@ internal sealed record PeerHeartbeat
     /// <summary>The entry with the sender's configuration. Leaders of the first release send none.</summary>
     public LogEntry? Configuration { get; init; }
 
-    /// <summary>From a server without a leader: its committed members. They are sent only with a configuration.</summary>
-    public (ReadOnlyMemory<byte> List, long Version)? Members { get; init; }
+    /// <summary>From a server without a leader: its members. They are sent only with a configuration.</summary>
+    public MemberAdvertisement? Members { get; init; }
 
     /// <summary>The sender's protocol level.</summary>
     public ulong Level { get; init; }
@@ -36,7 +36,9 @@ internal sealed record PeerHeartbeat
         LeaderTerm = message.Term,
         ElectedTerm = message.LogTerm,
         Configuration = message.Entries.Span is [{ Kind: EntryKind.Configuration } entry, ..] ? entry : null,
-        Members = message.Entries.Span is [_, { } members] ? (members.Payload, (long)message.Commit.Value) : null,
+        Members = message.Entries.Span is [_, { } members]
+            ? new(members.Payload, (long)message.Commit.Value, (long)members.Term.Value)
+            : null,
         Level = message.Round,
         SentAt = new((long)message.Hint.Value),
     };
@@ -68,7 +70,8 @@ internal sealed record PeerHeartbeat
         Index = Configuration?.Index.Previous ?? default,
         Entries = (Configuration, Members) switch
         {
-            ({ } entry, { } members) => new[] { entry, new(entry.Index.Next, default, EntryKind.Noop, members.List) },
+            ({ } entry, { } members) =>
+                new[] { entry, new(entry.Index.Next, new((ulong)members.LastTerm), EntryKind.Noop, members.List) },
             ({ } entry, null) => new[] { entry },
             _ => [],
         },

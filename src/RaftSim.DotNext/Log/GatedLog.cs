@@ -54,6 +54,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Called whenever the leader has written to this server.</summary>
     public Action HeardLeader { get; set; } = static () => { };
 
+    /// <summary>Called before a term from another server is stored.</summary>
+    public Action<long> UpdatingTerm { get; init; } = static _ => { };
+
     /// <summary>The size of a message to a follower.</summary>
     public AppendLimits Limits { get; init; } = AppendLimits.None;
 
@@ -140,6 +143,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     async ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
     {
+        UpdatingTerm(term);
         await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
         _folder.EmptyDriveCache();
     }

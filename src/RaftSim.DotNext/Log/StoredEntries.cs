@@ -94,11 +94,18 @@ internal sealed class StoredEntries(string path)
     /// <summary>
     /// Returns the position after which the files have all entries. It is later than the snapshot if pages were deleted.
     /// </summary>
-    public LogPosition FindStart(LogPosition snapshot)
+    /// <param name="snapshot">The end of the server's latest snapshot.</param>
+    /// <param name="currentTerm">The upper bound that stands in for the last term if no entry is left.</param>
+    public LogPosition FindStart(LogPosition snapshot, Term currentTerm)
     {
-        long last = ReadCheckpoint().Last;
+        (long commit, long last) = ReadCheckpoint();
         long known = (long)snapshot.Index.Value;
         long firstSlot = FirstPageOf(Metadata) * EntriesPerPage;
+        if (last > known && commit == last && firstSlot == last + 1)
+        {
+            return new(new((ulong)last), currentTerm);
+        }
+
         long firstAddress = FirstPageOf(Data) * DataPageBytes;
         long start = firstSlot > known + 1 ? firstSlot : known;
         while (start < last && SlotOf(start + 1).Address < firstAddress)

@@ -12,7 +12,7 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 {
-    /// <summary>The version of a list that only names the candidates for a new server's vote until it has the log.</summary>
+    /// <summary>The version of a list that only names the candidates for this server's vote until it has the log.</summary>
     public const long Provisional = 0;
 
     /// <summary>The version of the first members. Every later version is the index of an entry, which is higher.</summary>
@@ -56,22 +56,20 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
                 return false;
             }
 
-            Span<byte> head = stackalloc byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64LittleEndian(head, version);
-            string unfinished = _file + ".tmp";
-            using (FileStream file = PrivateFiles.Create(unfinished))
-            {
-                file.Write(head);
-                file.Write(list.Bytes.Span);
-                file.Flush();
-                FileSync.Sync(file.SafeFileHandle, unfinished);
-            }
-
-            FileMove.Move(unfinished, _file);
-            FileSync.SyncFolder(Path.GetDirectoryName(_file)!);
-            _stored = new(list, version);
-            ShowStored();
+            Write(list, version);
             return true;
+        }
+    }
+
+    /// <summary>Stores members as <see cref="Provisional"/>, unless the stored version is no longer the expected one.</summary>
+    public void SaveProvisional(MemberList list, long expectedVersion)
+    {
+        lock (_gate)
+        {
+            if (Version == expectedVersion)
+            {
+                Write(list, Provisional);
+            }
         }
     }
 
@@ -104,6 +102,25 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     ValueTask<IClusterConfiguration<EndPoint>> IClusterConfigurationStorage<EndPoint>.LoadConfigurationAsync(
         CancellationToken token) => new(_shown ?? List);
+
+    private void Write(MemberList list, long version)
+    {
+        Span<byte> head = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(head, version);
+        string unfinished = _file + ".tmp";
+        using (FileStream file = PrivateFiles.Create(unfinished))
+        {
+            file.Write(head);
+            file.Write(list.Bytes.Span);
+            file.Flush();
+            FileSync.Sync(file.SafeFileHandle, unfinished);
+        }
+
+        FileMove.Move(unfinished, _file);
+        FileSync.SyncFolder(Path.GetDirectoryName(_file)!);
+        _stored = new(list, version);
+        ShowStored();
+    }
 
     private sealed record Stored(MemberList List, long Version);
 }

@@ -60,6 +60,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         Log = new GatedLog(_folder, Entries)
         {
             HeardLeader = () => Volatile.Write(ref _heardAt, services.Clock().Nanos),
+            UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
             Majority = MajorityIndex,
             Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
             MemberLags = () => Forget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
@@ -104,14 +105,6 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>The names of the members that the running node uses, including this server if it is one.</summary>
     public IReadOnlyList<string> MemberNames =>
         [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberList.NameOf(member.EndPoint)) ?? []];
-
-    /// <summary>
-    /// The stored members with their version, if their entry is known to be committed. That of a recovery is stored earlier.
-    /// </summary>
-    public (ReadOnlyMemory<byte> List, long Version)? CommittedMembers =>
-        Members.Current is (var list, > MemberFile.First and var version) && version <= Log.LastCommittedEntryIndex
-            ? (list.Bytes, version)
-            : null;
 
     /// <summary>Whether the node knows a leader that has not been silent for too long.</summary>
     public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;

@@ -110,7 +110,7 @@ internal sealed class OfflineLog
     // the pages before the checkpoint.
     private LogPosition FindStartOfStateOnDisk()
     {
-        LogPosition start = _entries.FindStart(Start);
+        LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _named).Term);
         if (start != Start)
         {
             _notes.Add($"entries {Start.Index.Next} to {start.Index} are only in the state on disk; only the server can check "

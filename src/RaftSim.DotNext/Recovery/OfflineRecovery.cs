@@ -13,12 +13,11 @@ namespace RaftSim.DotNext;
 // What could break, and why it does not:
 // 1. An index and a term identify two entries. The term is far above all that elections have used, and is durable before the
 //    first entry. A second attempt takes another term.
-// 2. A survivor without this log is elected. The others keep their old members, of which they are no majority, until this server
-//    has replicated the new list. A server advertises only committed members, and the list is committed here only for one or two
-//    survivors, where every majority includes this server.
-// 3. No survivor is elected. A server gives votes only to its members, and reaches others only by its committed configuration.
-//    The members of another survivor are not known here, so with two survivors the entries are always committed. With more, the
-//    recovery is refused if this directory shows such a problem, and a note says what to do about one that it does not show.
+// 2. A survivor without this log is elected. The others only vote by the new members until this server has replicated them
+//    (MemberAdvertisement). A server of release 0.3.0 adopts committed members at once, so the list is committed here only for one
+//    or two survivors, where every majority includes this server.
+// 3. No survivor is elected. A server reaches others only by its committed configuration. With two survivors the entries are always
+//    committed. With more, the recovery is refused if it would need that.
 // 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the log.
 //    The stored version may be beyond the log, because lists also arrive outside it. Empty entries then fill the gap.
 // 5. An interruption leaves members that the log does not explain. The order is term, member list, configuration, commit index,
@@ -61,11 +60,6 @@ internal sealed class OfflineRecovery
     [
         "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
             + "or is recovered too, can end with a different state than the others",
-        .. IsCommitted ? [] : (string[])
-        [
-            "servers that have missed the promotion of this one do not vote for it; if no leader is elected, stop them and "
-                + "recover this server again with at most one other",
-        ],
     ];
 
     private bool IsCommitted => _needsCommit is not null || _after.Servers.Count == CommittedSurvivorsMax;

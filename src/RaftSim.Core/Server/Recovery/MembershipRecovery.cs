@@ -14,7 +14,7 @@ public sealed record MembershipRecovery
     // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of
     // those terms. Another recovery may also have been made on another folder. An index and a term must never identify
     // two different entries. So the new term is higher than any that elections can have used, by a random distance.
-    private const ulong TermGap = 1 << 20;
+    internal const ulong TermGap = 1 << 20;
 
     private MembershipRecovery()
     {

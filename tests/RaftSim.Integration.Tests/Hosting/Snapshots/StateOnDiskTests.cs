@@ -334,14 +334,22 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     }
 
     // A server that starts from a checkpoint lets DotNext delete the entries before it, and may crash before it stores a stub.
-    [Fact]
-    public async Task A_survivor_whose_DotNext_log_begins_at_its_checkpoint_is_recovered()
+    // Entry 191 ends a page, so no entry at all is left then.
+    [Theory]
+    [InlineData(150)]
+    [InlineData(191)]
+    public async Task A_survivor_whose_DotNext_log_begins_at_its_checkpoint_is_recovered(ulong lastIndex)
     {
         _configure = static options => options.SnapshotEntries = 100_000;
         LocalServer survivor = await StartAsync(Engines.DotNext, servers: 2);
-        LogIndex last = await Quick.AddAsync(survivor, times: 150);
+        await Quick.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+
+        // Opening the second session takes one entry.
+        int sum = (int)(lastIndex - (await Quick.AddAsync(survivor, times: 1)).Value);
+        LogIndex last = await Quick.AddAsync(survivor, times: sum - 1);
         await UntilAsync(() => survivor.Status.Applied >= last);
-        await Task.WhenAll(_cluster.Servers.Select(static server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await _cluster.Servers.Single(server => server != survivor).KillAsync().WaitAsync(Quick.SafetyNet);
+        await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
         await survivor.StartAsync().WaitAsync(Quick.SafetyNet);
         await UntilAsync(() => !File.Exists(Path.Combine(_folder.Path, survivor.Name, "dotnext", "log", "metadata", "1")));
         await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
@@ -350,9 +358,9 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         (string text, _) = await InProcess.EndAsync(
             0, _folder.Path, null, "storage", "recover", "--data-dir", survivor.Name, "--peers", survivor.Name, "--yes");
 
-        Assert.Contains("note: entries 1 to 128 are only in the state on disk", text, StringComparison.Ordinal);
+        Assert.Matches("note: entries 1 to (128|191|192) are only in the state on disk", text);
         await StartAgainAsync(survivor);
-        Assert.Equal(150, await SumAsync(survivor));
+        Assert.Equal(sum, await SumAsync(survivor));
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>

@@ -143,24 +143,40 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync(_addresses[..2]);
     }
 
-    [Fact]
-    public async Task A_survivor_that_has_missed_the_promotion_of_the_recovered_server_elects_it()
+    // The others have the members from before the promotion of s1, or members from an entry beyond its log, with or without s1.
+    [Theory]
+    [InlineData(2, 0, false)]
+    [InlineData(3, 0, false)]
+    [InlineData(2, 100, false)]
+    [InlineData(3, 100, false)]
+    [InlineData(2, 100, true)]
+    [InlineData(3, 100, true)]
+    public async Task Survivors_with_other_members_elect_the_recovered_server(int survivors, int beyondLog, bool knowsRecovered)
     {
-        SaveMembers("s2", Last, _addresses[1..]);
+        string[] lost = ["127.0.0.1:24131", "127.0.0.1:24141", "127.0.0.1:24151", "127.0.0.1:24161"];
+        SaveMembers("s1", Last, [.. _addresses, .. lost]);
+        SaveMembers("s2", Last + beyondLog, [.. _addresses[(knowsRecovered ? 0 : 1)..], .. lost]);
+        SaveMembers("s3", Last + beyondLog, [.. _addresses[(knowsRecovered ? 0 : 1)..], .. lost]);
 
-        await RecoverAsync(_addresses[..2]);
+        await RecoverAsync(_addresses[..survivors]);
 
-        await RequireClusterAsync(_addresses[..2]);
+        await RequireClusterAsync(_addresses[..survivors]);
+        for (int i = 0; i < survivors; i++)
+        {
+            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(Quick.SafetyNet);
+            using MemberFile file = new(Path.Combine(_folder.Path, $"s{i + 1}", "dotnext", "members"));
+            Assert.Equal((Last + 1, true), (file.Version, file.List.HasExactly(_addresses[..survivors])));
+        }
     }
 
-    // Committed members would be advertised, and other survivors could then elect a server that lacks this log.
+    // Survivors of release 0.3.0 would adopt committed members, and could then elect a server that lacks this log.
     [Fact]
     public async Task A_recovery_with_three_survivors_commits_nothing()
     {
         long commit = new StoredEntries(At("dotnext", "log")).ReadCheckpoint().Commit;
         SaveMembers("s1", Last, [.. _addresses, "127.0.0.1:24131"]);
 
-        Assert.Contains("if no leader is elected, stop them", await RecoverAsync(_addresses), StringComparison.Ordinal);
+        await RecoverAsync(_addresses);
 
         Assert.Equal((commit, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
     }
