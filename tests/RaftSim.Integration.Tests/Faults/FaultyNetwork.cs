@@ -126,8 +126,8 @@ internal sealed class Link
     private TaskCompletionSource? _cut;
     private TimeSpan _delay;
 
-    // Data on connections up to this number waits until a later connection has received two replies: one to its
-    // greeting, and one to a message.
+    // Data on connections up to this number waits until a later connection has received three replies: to its greeting,
+    // to the empty probe that follows a failed request, and to a message with entries.
     private TaskCompletionSource? _overtaken;
     private int _overtakenThrough;
     private int _answersLeft;
@@ -177,7 +177,7 @@ internal sealed class Link
         {
             _overtaken ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _overtakenThrough = _connections;
-            _answersLeft = 2;
+            _answersLeft = 3;
         }
     }
 

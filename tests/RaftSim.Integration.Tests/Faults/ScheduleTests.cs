@@ -14,8 +14,9 @@ public sealed class ScheduleTests
     private const int Large = 5;
     private const int Steps = 4;
 
-    // The search ends at the first loss. It needs a race, which a slow machine wins less often.
-    private const int SchedulesMax = 400;
+    // The search ends at the first loss. It needs a race, which a slow machine wins less often. All schedules together take
+    // less time than the runner's hang detection allows, so that a search without a loss fails by name.
+    private const int SchedulesMax = 120;
 
     [Property(EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
     public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
