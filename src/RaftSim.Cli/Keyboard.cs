@@ -21,19 +21,24 @@ internal static class Keyboard
         try
         {
             // Discards keys that were typed before the program explained its own keys, because they were meant for the shell.
-            while (Console.KeyAvailable)
+            while (IsConnected() && Console.KeyAvailable)
             {
                 Console.ReadKey(intercept: true);
             }
 
-            while (keys.TryWrite(Console.ReadKey(intercept: true).KeyChar))
+            while (Console.ReadKey(intercept: true) is var key && IsConnected())
             {
+                keys.TryWrite(key.KeyChar);
             }
         }
         catch (Exception e) when (e is InvalidOperationException or IOException)
         {
             // The terminal is gone.
-            keys.TryComplete();
         }
+
+        keys.TryComplete();
     }
+
+    // After a hang-up, .NET reports the end of the input as a key, at once and for ever.
+    private static bool IsConnected() => OperatingSystem.IsWindows() || TerminalWatch.IsInputTerminal();
 }

@@ -49,6 +49,9 @@ internal sealed partial class TerminalWatch : IDisposable
         }
     }
 
+    /// <summary>Whether the standard input is a terminal that has not hung up.</summary>
+    public static bool IsInputTerminal() => IsTerminal(0) != 0;
+
     /// <summary>Notes a SIGHUP. Returns whether it is already known to be a hang-up.</summary>
     public bool Signal() => Look(isSignalled: true);
 

@@ -9,6 +9,8 @@ namespace RaftSim.Client;
 /// </summary>
 public sealed class ClusterClient : IDisposable
 {
+    private readonly LockQueues _lockQueues = new();
+
     /// <summary>Creates a client for the HTTP addresses of some servers, or else for those in <c>NOMAD_ADDR</c>.</summary>
     public ClusterClient(params string[] addresses)
         : this(addresses is [] ? new ClusterClientOptions() : new() { Address = string.Join(',', addresses) })
@@ -94,8 +96,8 @@ public sealed class ClusterClient : IDisposable
     /// <param name="path">The path.</param>
     /// <param name="items">At least one key and value.</param>
     /// <param name="checkIndex">
-    /// The <see cref="Variable.ModifyIndex"/> that it must have; 0 if it must not exist. Without one, a write that is repeated
-    /// after a lost answer may happen twice.
+    /// The <see cref="Variable.ModifyIndex"/> that it must have; 0 if it must not exist. Without one, a write that is retried
+    /// may be applied twice, also after a later write.
     /// </param>
     /// <param name="cancellationToken">Ends the wait, but may not prevent the write.</param>
     public async Task<Variable> PutVariableAsync(
@@ -131,7 +133,8 @@ public sealed class ClusterClient : IDisposable
         TryLockAsync(path, Timeout.InfiniteTimeSpan, options, cancellationToken)!;
 
     /// <summary>
-    /// Takes the lock of a variable; <see langword="null"/> if it is still taken after <paramref name="timeout"/>.
+    /// Takes the lock of a variable; <see langword="null"/> if it is still taken after <paramref name="timeout"/>. It throws if
+    /// the cluster is unavailable until then, or for <see cref="ClusterClientOptions.RetryTime"/> if the timeout is zero.
     /// </summary>
     public Task<VariableLock?> TryLockAsync(
         string path, TimeSpan timeout = default, LockOptions? options = null, CancellationToken cancellationToken = default)
@@ -145,7 +148,8 @@ public sealed class ClusterClient : IDisposable
             throw new ArgumentOutOfRangeException(nameof(options), $"Ttl {options.Ttl}, Delay {options.Delay}: must be above 0");
         }
 
-        return VariableLock.TryAcquireAsync(new(Variables, VarData.CleanPath(path), options), timeout, cancellationToken);
+        LockAcquisition acquisition = new(Variables, _lockQueues, VarData.CleanPath(path), options);
+        return acquisition.RunAsync(timeout, cancellationToken);
     }
 
     /// <summary>Closes the connections. Release the locks first: they can no longer be renewed.</summary>

@@ -16,16 +16,26 @@ public static partial class ClusterClientExtensions
     public static IServiceCollection AddClusterClient(
         this IServiceCollection services, Action<ClusterClientOptions>? configure = null)
     {
-        services.AddSingleton(provider =>
+        return Register(services, provider =>
         {
-            ILogger? logger = provider.GetService<ILogger<ClusterClient>>();
-            ClusterClientOptions options = new() { Log = logger is null ? null : line => LogProblem(logger, line) };
+            ClusterClientOptions options = new() { Log = LogOf(provider) };
             configure?.Invoke(options);
-            return new ClusterClient(options);
+            return new(options);
         });
-        services.TryAddSingleton<IDistributedLockProvider>(
-            static provider => new VariableLockProvider(provider.GetRequiredService<ClusterClient>()));
-        return services;
+    }
+
+    /// <summary>
+    /// Does the same for a client that exists already, such as the one of <see cref="AddVariable"/>. Once it has been resolved,
+    /// the service provider owns it, and it writes to the program's log unless it has a log of its own.
+    /// </summary>
+    public static IServiceCollection AddSharedClusterClient(this IServiceCollection services, ClusterClient client)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return Register(services, provider =>
+        {
+            client.Servers.Options.Log ??= LogOf(provider);
+            return client;
+        });
     }
 
     /// <summary>
@@ -43,6 +53,17 @@ public static partial class ClusterClientExtensions
         ArgumentNullException.ThrowIfNull(client);
         return builder.Add(new VariableSource(client.Variables, VarData.CleanPath(path), optional));
     }
+
+    private static IServiceCollection Register(IServiceCollection services, Func<IServiceProvider, ClusterClient> create)
+    {
+        services.AddSingleton(create);
+        services.TryAddSingleton<IDistributedLockProvider>(
+            static provider => new VariableLockProvider(provider.GetRequiredService<ClusterClient>()));
+        return services;
+    }
+
+    private static Action<string>? LogOf(IServiceProvider provider) =>
+        provider.GetService<ILogger<ClusterClient>>() is { } logger ? line => LogProblem(logger, line) : null;
 
     [LoggerMessage(1, LogLevel.Warning, "{Problem}")]
     private static partial void LogProblem(ILogger logger, string problem);

@@ -8,7 +8,8 @@ public sealed class ClusterClientOptions
     private readonly Dictionary<string, GivenValue?> _set = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The HTTP addresses of the servers, separated by commas. Without any, <c>http://127.0.0.1:4646</c>. <c>NOMAD_ADDR</c>.
+    /// The HTTP addresses of the servers, separated by commas. Without any, <c>http://127.0.0.1:4646</c>. <c>HOST:PORT</c> means
+    /// <c>https</c> if a TLS setting is given, and else <c>http</c>. <c>NOMAD_ADDR</c>.
     /// </summary>
     public string? Address { get => Given(NomadVariable.Address)?.Value; set => Set(NomadVariable.Address, value); }
 
@@ -47,11 +48,12 @@ public sealed class ClusterClientOptions
     }
 
     /// <summary>
-    /// How long a call is repeated while no server can answer it. The default of 20 s lasts for several elections.
+    /// How long a call is retried while no server can answer it. The default of 20 s lasts for several elections. The last
+    /// attempt may take half as long again, from 1 s to 12 s. Zero means one attempt of up to 12 s for each address.
     /// </summary>
     public TimeSpan RetryTime { get; set; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Gets a line for each problem that no call reports, such as a watch that waits for the cluster.</summary>
+    /// <summary>Gets a line for each problem that no call reports, such as a lost lock or a watch that waits.</summary>
     public Action<string>? Log { get; set; }
 
     /// <summary>The clock for timeouts, retries and locks.</summary>
@@ -71,6 +73,12 @@ public sealed class ClusterClientOptions
     /// Whether a person waits. Then addresses that have never answered are more likely wrong than away, so calls fail at once.
     /// </summary>
     internal bool IsInteractive { get; init; }
+
+    /// <summary>Creates what sends the requests in place of sockets; for tests.</summary>
+    internal Func<HttpMessageHandler>? Handler { get; init; }
+
+    /// <summary>Whether any setting of TLS is given.</summary>
+    internal bool HasTlsSettings => (CaCert ?? CaPath ?? ClientCert ?? TlsServerName) is not null || TlsSkipVerify;
 
     /// <summary>Returns the setting of an environment variable, with its source.</summary>
     internal GivenValue? Given(string variable) => _set.TryGetValue(variable, out GivenValue? set) ? set : Defaults(variable);

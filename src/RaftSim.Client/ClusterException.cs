@@ -27,6 +27,12 @@ public sealed class ClusterException(ClusterErrorKind kind, string message) : Ex
     /// <summary>The kind of failure.</summary>
     public ClusterErrorKind Kind { get; } = kind;
 
+    /// <summary>
+    /// After a check-and-set conflict, the variable as it is now; <see langword="null"/> if it is missing or locked. It has no
+    /// items if the token may not read them.
+    /// </summary>
+    public Variable? Current => Met is { ModifyIndex: > 0 } met ? Variable.Of(met) : null;
+
     /// <summary>The variable that a write has met in a conflict. Its index is 0 if it is locked or missing.</summary>
     internal VarData? Met { get; init; }
 }

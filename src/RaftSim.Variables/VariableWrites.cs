@@ -15,6 +15,7 @@ internal static class VariableWrites
     private const string Acquire = "lock-acquire";
     private const string Renew = "lock-renew";
     private const string Release = "lock-release";
+    private const string KeepItems = "keep-items";
 
     /// <summary><c>PUT</c> or <c>POST /v1/var/PATH</c>.</summary>
     public static async Task<IResult> PutAsync(ApiCall call)
@@ -130,8 +131,36 @@ internal static class VariableWrites
             return ReplyTo(call, caller, space, command, AnswerOfOtherNamespace(call, space, command), LogIndex.Zero);
         }
 
+        (VariableAnswer answer, LogIndex index) = command is AcquireLock acquire && call.Parameter(KeepItems) is not null
+            ? await AcquireKeepingItemsAsync(call, acquire).ConfigureAwait(false)
+            : await ProposeAsync(call, command).ConfigureAwait(false);
+        return ReplyTo(call, caller, space, command, answer, index);
+    }
+
+    private static async Task<(VariableAnswer Answer, LogIndex Index)> ProposeAsync(ApiCall call, VariableCommand command)
+    {
         CommandReply reply = await call.ApplyAsync(VariableJson.Serializer.ToBytes(command)).ConfigureAwait(false);
-        return ReplyTo(call, caller, space, command, VariableJson.Serializer.Read<VariableAnswer>(reply.Result), reply.Index);
+        return (VariableJson.Serializer.Read<VariableAnswer>(reply.Result), reply.Index);
+    }
+
+    // AcquireLock has no check-and-set, and would undo a write since the items were read. A write with an id has one, and also
+    // locks. A conflict returns the current variable. The response has only the request's items, so it needs no right to read.
+    private static async Task<(VariableAnswer Answer, LogIndex Index)> AcquireKeepingItemsAsync(ApiCall call, AcquireLock acquire)
+    {
+        byte[] query = VariableJson.Serializer.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
+        FoundVariables found = VariableJson.Serializer.Read<FoundVariables>(await call.QueryAsync(query).ConfigureAwait(false));
+        Variable? current = found.Variables.FirstOrDefault();
+        while (current is { Lock: null, Items.Count: > 0 })
+        {
+            SetVariable locking = new(acquire.Path, current.Items, current.Modified.Index, acquire.Terms.Id);
+            (VariableAnswer answer, _) = await ProposeAsync(call, locking).ConfigureAwait(false);
+            current = answer.Outcome is Outcome.Done ? answer.Variable! with { Items = current.Items } : answer.Variable;
+        }
+
+        acquire = acquire with { Items = current?.Items ?? new Dictionary<string, string>(StringComparer.Ordinal) };
+        return current?.Lock is { } held && !string.Equals(held.Terms.Id, acquire.Terms.Id, StringComparison.Ordinal)
+            ? (new(Outcome.Locked), LogIndex.Zero)
+            : await ProposeAsync(call, acquire).ConfigureAwait(false);
     }
 
     // Every other namespace is empty, and stays so.

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace RaftSim.Client;
 
 /// <summary>The HTTP address of a server, apart from the login that it may contain.</summary>
@@ -20,28 +22,40 @@ internal sealed record ApiAddress(string Url, string? Login)
     public bool IsSecure => Url.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Reads addresses that are separated by commas. If one is invalid, the error names its source.</summary>
-    public static ApiAddress[] ParseAll(GivenValue list)
+    /// <param name="list">URLs, or pairs of host and port.</param>
+    /// <param name="isSecure">Whether an address without a scheme uses TLS.</param>
+    public static ApiAddress[] ParseAll(GivenValue list, bool isSecure = false)
     {
-        // A password may have a comma, so only a scheme begins the next address.
-        List<string> addresses = [];
-        foreach (string part in list.Value.TrimEnd(',', ' ').Split(','))
+        // A password may have a comma, so a part continues its predecessor if an @ follows before the next scheme.
+        string[] parts = list.Value.TrimEnd(',', ' ').Split(',');
+        List<string> addresses = [parts[0]];
+        for (int i = 1; i < parts.Length; i++)
         {
-            if (addresses.Count == 0 || part.Contains("://", StringComparison.Ordinal))
+            if (parts.Skip(i).TakeWhile(static part => !HasScheme(part)).Any(static part => part.Contains('@')))
             {
-                addresses.Add(part);
+                addresses[^1] += "," + parts[i];
             }
             else
             {
-                addresses[^1] += "," + part;
+                addresses.Add(parts[i]);
             }
         }
 
-        return [.. addresses.Select(address => Parse(list.Source, address.Trim()))];
+        return [.. addresses.Select(address => Parse(list.Source, WithScheme(address.Trim(), isSecure)))];
     }
 
     /// <summary>Returns a text that was given as an address, with a mask in place of its login.</summary>
     public static string Masked(string address) =>
         Split(address) is (string scheme, not null, string rest) ? $"{scheme}{Mask}@{rest}" : address;
+
+    private static bool HasScheme(string address) => address.Contains("://", StringComparison.Ordinal);
+
+    private static string WithScheme(string address, bool isSecure) =>
+        address.LastIndexOf(':') is > 0 and int colon && !address.AsSpan().ContainsAny('/', '@')
+        && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _)
+        && Uri.CheckHostName(address[..colon]) is not UriHostNameType.Unknown
+            ? (isSecure ? "https://" : "http://") + address
+            : address;
 
     private static ApiAddress Parse(string source, string address)
     {

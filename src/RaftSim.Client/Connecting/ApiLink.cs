@@ -11,7 +11,11 @@ internal sealed class ApiLink : IDisposable
 {
     private readonly ClusterClientOptions _options;
     private readonly ApiCertificates _certificates;
+    private readonly ReconnectingHandler _handler;
     private readonly HttpClient _http;
+
+    // By RequestClass.
+    private readonly SemaphoreSlim[] _slots = [new(32), new(16), new(BlockingQueries.ConcurrencyMax)];
     private readonly string _root;
     private readonly string _parameters;
     private readonly List<string> _secrets = [];
@@ -21,21 +25,9 @@ internal sealed class ApiLink : IDisposable
         (Address, _options, _certificates) = (address, options, certificates);
         _root = address.SocketFile is null ? address.Url : "http://localhost";
         _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
-
-        // A name may get other addresses, which only a new connection finds.
-        SocketsHttpHandler handler = new()
-        {
-            UseProxy = false,
-            UseCookies = false,
-            ConnectCallback = ConnectAsync,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
-        };
-        if (new ProxyRules(options.Defaults).ProxyFor(new(_root)) is { } proxy)
-        {
-            UseProxy(handler, proxy);
-        }
-
-        _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        Uri? proxy = new ProxyRules(options.Defaults).ProxyFor(new(_root));
+        _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
+        _http = new(_handler) { Timeout = Timeout.InfiniteTimeSpan };
         Identify(options.Given(NomadVariable.Token), address.Login ?? options.HttpAuth);
 
         static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
@@ -63,28 +55,40 @@ internal sealed class ApiLink : IDisposable
     public Task<HttpResponseMessage> OpenAsync(HttpRequestMessage request, CancellationToken cancellation) =>
         _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
 
-    /// <summary>Returns whatever comes of a request within a time.</summary>
+    /// <summary>Returns whatever comes of a request within a time. After a transient failure, the next one reconnects.</summary>
     public async Task<ApiReply> ExchangeAsync(
-        HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation)
+        HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation,
+        RequestClass requestClass = RequestClass.Ordinary)
     {
         using CancellationTokenSource timeout = new(limit, _options.Time);
         using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        using HttpRequestMessage request = RequestFor(method, path);
+        WriteContent? write = method == HttpMethod.Get ? null : new(body);
+        request.Content = write;
+        int generation = _handler.Generation;
+        ApiReply reply;
         try
         {
-            using HttpRequestMessage request = RequestFor(method, path);
-            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
-            using HttpResponseMessage reply = await _http.SendAsync(request, limited.Token).ConfigureAwait(false);
-            return ReplyOf(reply, await reply.Content.ReadAsByteArrayAsync(limited.Token).ConfigureAwait(false));
+            reply = await SendAsync(request, _slots[(int)requestClass], limited.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            return new(ApiReply.Lost, $"{Address.Url} did not answer within {limit.TotalSeconds} seconds{Advice}");
+            reply = new(
+                write is { IsSent: false } ? ApiReply.NotSent : ApiReply.Lost,
+                FormattableString.Invariant($"{Address.Url} did not answer within {limit.TotalSeconds:0.#} seconds{Advice}"));
         }
         catch (HttpRequestException e)
         {
-            return ReplyOf(e);
+            reply = ReplyOf(e);
         }
+
+        if (reply.IsPassing)
+        {
+            _handler.Reconnect(generation);
+        }
+
+        return reply;
     }
 
     /// <summary>Describes a response.</summary>
@@ -127,6 +131,38 @@ internal sealed class ApiLink : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
+
+    private async Task<ApiReply> SendAsync(HttpRequestMessage request, SemaphoreSlim slots, CancellationToken cancellation)
+    {
+        await slots.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            using HttpResponseMessage reply = await _http.SendAsync(request, cancellation).ConfigureAwait(false);
+            return ReplyOf(reply, await reply.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false));
+        }
+        finally
+        {
+            slots.Release();
+        }
+    }
+
+    private SocketsHttpHandler CreateHandler(Uri? proxy)
+    {
+        // A name may get other addresses, which only a new connection finds.
+        SocketsHttpHandler handler = new()
+        {
+            UseProxy = false,
+            UseCookies = false,
+            ConnectCallback = ConnectAsync,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+        };
+        if (proxy is not null)
+        {
+            UseProxy(handler, proxy);
+        }
+
+        return handler;
+    }
 
     private void Identify(GivenValue? token, string? login)
     {

@@ -1,7 +1,7 @@
 namespace RaftSim.Client;
 
 /// <summary>
-/// Sends requests to the server that has answered last. After a passing failure, it repeats them at the next address.
+/// Sends requests to the server that has answered last. After a transient failure, it retries them at the next address.
 /// Thread-safe.
 /// </summary>
 internal sealed class ServerPool : IDisposable
@@ -18,7 +18,8 @@ internal sealed class ServerPool : IDisposable
 
     public ServerPool(ClusterClientOptions options)
     {
-        ApiAddress[] addresses = ApiAddress.ParseAll(options.Given(NomadVariable.Address) ?? new("", ApiAddress.Default));
+        ApiAddress[] addresses = ApiAddress.ParseAll(
+            options.Given(NomadVariable.Address) ?? new("", ApiAddress.Default), options.HasTlsSettings);
         (Options, Count, _certificates) = (options, addresses.Length, new(options));
         TimeSpan connectLimit = TimeSpan.FromSeconds(Count > 1 ? 4 : 30);
         _links =
@@ -48,7 +49,11 @@ internal sealed class ServerPool : IDisposable
         for (long attempts = 1; ; attempts++)
         {
             (ApiLink link, long sentAt) = (_current, Options.Time.GetTimestamp());
-            ApiReply reply = await link.ExchangeAsync(method, path, body, retries.Attempt, cancellation).ConfigureAwait(false);
+
+            // The addresses that have had no attempt share the remaining time, so that one that hangs does not use it up.
+            TimeSpan limit = Retries.Shorter(retries.Attempt, new(TimeLeft().Ticks / Math.Max(1, Count + 1 - attempts)));
+            ApiReply reply =
+                await link.ExchangeAsync(method, path, body, limit, cancellation, retries.Class).ConfigureAwait(false);
             NoteAnswer(reply);
             isInDoubt |= method != HttpMethod.Get && reply is { IsPassing: true, IsPostponed: false };
             reply = reply with { SentAt = sentAt, IsInDoubt = isInDoubt };
@@ -58,10 +63,11 @@ internal sealed class ServerPool : IDisposable
             }
 
             bool isLocalMove = Count == 1 && retries.Total > TimeSpan.Zero
-                && await MoveInLocalClusterAsync(link, cancellation).ConfigureAwait(false);
+                && await MoveInLocalClusterAsync(link, TimeLeft(), cancellation).ConfigureAwait(false);
             MoveOn(link);
             answered = reply.Status > 0 ? reply : answered;
-            if (attempts > retries.Count || (attempts >= Count && Options.Time.GetElapsedTime(start) >= TimeFor(retries)))
+            if (attempts > retries.Count || TimeLeft() <= _pause
+                || (attempts >= Count && Options.Time.GetElapsedTime(start) >= TimeFor(retries)))
             {
                 // A server that has no leader explains more than one that is dead.
                 return (answered ?? reply) with { IsInDoubt = isInDoubt };
@@ -73,6 +79,8 @@ internal sealed class ServerPool : IDisposable
                 await PauseAsync(cancellation).ConfigureAwait(false);
             }
         }
+
+        TimeSpan TimeLeft() => Retries.Longer(TimeSpan.Zero, retries.Deadline - Options.Time.GetElapsedTime(start));
     }
 
     /// <summary>Waits as long as between two rounds of attempts.</summary>
@@ -97,10 +105,7 @@ internal sealed class ServerPool : IDisposable
         }
     }
 
-    // Nothing waits for ever for addresses that have never answered, because they may be wrong.
-    private TimeSpan TimeFor(Retries retries) => _hasAnswered
-        ? retries.Total
-        : Retries.Shorter(retries.Total, Options.IsInteractive ? TimeSpan.Zero : Usual.Total);
+    private TimeSpan TimeFor(Retries retries) => _hasAnswered || !Options.IsInteractive ? retries.Total : TimeSpan.Zero;
 
     // Several callers may fail at one server, and must not each skip another one.
     private void MoveOn(ApiLink failed)
@@ -113,10 +118,10 @@ internal sealed class ServerPool : IDisposable
 
     // In `raftsim cluster`, the port of a server that was killed, paused or cut off still lists the others. Only the port
     // changes, so that the token never goes to a host that the user has not named.
-    private async Task<bool> MoveInLocalClusterAsync(ApiLink failed, CancellationToken cancellation)
+    private async Task<bool> MoveInLocalClusterAsync(ApiLink failed, TimeSpan timeLeft, CancellationToken cancellation)
     {
-        ApiReply reply = await failed.ExchangeAsync(HttpMethod.Get, "/ui/lab", null, TimeSpan.FromSeconds(2), cancellation)
-            .ConfigureAwait(false);
+        TimeSpan limit = Retries.Shorter(TimeSpan.FromSeconds(2), timeLeft);
+        ApiReply reply = await failed.ExchangeAsync(HttpMethod.Get, "/ui/lab", null, limit, cancellation).ConfigureAwait(false);
         NoteAnswer(reply);
         (string Name, string State, int Port)[] servers =
         [

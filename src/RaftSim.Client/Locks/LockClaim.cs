@@ -1,11 +1,19 @@
-using static RaftSim.Client.VarClient;
-
 namespace RaftSim.Client;
 
-/// <summary>
-/// One caller's requests for a lock. The caller may act only within the TTL of the last renewal, counted from the moment when
-/// that renewal was sent. The server counts from a later moment, so the caller has stopped before the lock expires.
-/// </summary>
+// Safety: at most one caller holds a lock, provided that clocks run at about the same rate and that a request is applied within
+// one TTL of being sent, or never. Beyond that, only the fencing token protects.
+//
+// A server starts a timer when it applies lock-acquire, and restarts it with each lock-renew. The timer expires after 2 TTL.
+// After the lock delay, Nomad then frees the variable without checking whose lock it has, and nothing cancels that.
+//
+// 1. The holder acts only for 0.8 TTL after it has sent a renewal that succeeded. The timer started later, and runs longer.
+// 2. The variable stays locked during the delay, so that the server frees no later holder's lock. For that, lock-acquire and
+//    lock-release are sent only within one TTL of the last renewal, or of the first lock-acquire: they arrive before the timer
+//    expires. An id is never used after that; the next attempt is a new claim.
+// 3. Every lock expires, because only lock-acquire carries the id. On Nomad, a plain write with an id locks without a timer, and
+//    resets the TTL of a lock that is held.
+
+/// <summary>The requests of one lock id: it acquires the lock once, renews it, and releases it.</summary>
 internal sealed class LockClaim(VarClient client, string path, LockOptions options)
 {
     /// <summary>The part of the TTL after which the holder must stop.</summary>
@@ -13,84 +21,94 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
     private const double RenewAt = 0.2;
 
-    // With an id of our own, a repeated request cannot conflict with the lock that its first attempt has taken.
+    // With an id of our own, lock-acquire is idempotent.
     private readonly VarData _proof = new() { Namespace = options.Namespace, Lock = new(Guid.NewGuid().ToString()) };
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly Retries _usual = client.Servers.Usual with { Count = options.RetriesMax };
-    private bool _mayHold;
-    private long _renewedAt;
+    private volatile bool _mayHold;
 
-    private enum Attempt
-    {
-        Held,
-        Taken,
-        Outdated,
-    }
+    // The server's timer has not started before this timestamp.
+    private long _renewedAt = client.Servers.Options.Time.GetTimestamp();
 
     public string Path => path;
 
     /// <summary>The index at which the lock was taken.</summary>
     public ulong Index { get; private set; }
 
+    /// <summary>Whether a caller that has acquired the lock may still act.</summary>
+    public bool IsLive => Left(StopAt) > TimeSpan.Zero;
+
     // Even if a minority of the servers hangs, one that works is asked in time.
     private TimeSpan RenewalLimit => Retries.Shorter(options.Ttl / Math.Max(4, client.Servers.Count + 1), _usual.Attempt);
 
+    /// <summary>Whether a response says that this id does not have the lock.</summary>
+    public static bool IsLoss(ApiReply reply) =>
+        reply.Status is not 200 && (reply.Status is VarClient.Conflict || reply.Says("variable doesn't "));
+
     /// <summary>Returns the time until a part of the TTL has passed.</summary>
-    public TimeSpan Left(double part) => Volatile.Read(ref _renewedAt) is not 0 and long renewedAt
-        ? new(Math.Max(0, ((options.Ttl * part) - _time.GetElapsedTime(renewedAt)).Ticks))
-        : TimeSpan.Zero;
+    public TimeSpan Left(double part) =>
+        Retries.Longer(TimeSpan.Zero, (options.Ttl * part) - _time.GetElapsedTime(Volatile.Read(ref _renewedAt)));
 
-    /// <summary>Takes the lock. Returns false if another caller has it for the whole time.</summary>
-    public async Task<bool> AcquireAsync(TimeSpan timeout, CancellationToken cancellation)
+    /// <summary>
+    /// Makes the attempt. The caller holds the lock if the status is 200 and the claim <see cref="IsLive"/>. Otherwise, whatever
+    /// may have been acquired is released.
+    /// </summary>
+    /// <param name="stored">The variable as it was just read.</param>
+    /// <param name="retries">The retries of each request.</param>
+    /// <param name="cancellation">Ends the attempt.</param>
+    public async Task<ApiReply> AcquireAsync(VarData? stored, Retries retries, CancellationToken cancellation)
     {
-        long start = _time.GetTimestamp();
-        Action? taken = options.Taken;
-        ApiReply? seen = null;
-        for (TimeSpan left = timeout; ;)
+        bool isHeld = false;
+        try
         {
-            // The read ends when the holder releases the lock. It also gets the items, which taking the lock would remove.
-            Retries retries = left > _usual.Total ? _usual with { Total = left } : _usual;
-            TimeSpan wait = Retries.Shorter(left, options.Backoff);
-            await (seen?.Status is 403 ? Task.Delay(wait, _time, cancellation) : Task.CompletedTask).ConfigureAwait(false);
-            seen = await client.ReadAfterAsync(path, seen, wait, retries, cancellation).ConfigureAwait(false);
-            if (seen.Status is 403 && options.Items is null)
-            {
-                throw new ClusterException(ClusterErrorKind.Denied, $"{seen.Problem}: the token must be able to read "
-                    + $"\"{path}\", because taking the lock would otherwise remove its items");
-            }
+            // lock-acquire replaces the items. RaftSim keeps them on request, and Nomad gets those that were read.
+            ApiReply reply = await TakeAsync(options.Items ?? stored?.Items, options.Items is null, retries, cancellation)
+                .ConfigureAwait(false);
 
-            VarData? stored = seen.Status is 403 ? null : Found(seen);
-            Attempt attempt = await AttemptAsync(stored, retries, cancellation).ConfigureAwait(false);
-            left = timeout - _time.GetElapsedTime(start);
-            if (attempt is Attempt.Taken)
-            {
-                Interlocked.Exchange(ref taken, null)?.Invoke();
-            }
-
-            if (attempt is Attempt.Held || (attempt is Attempt.Taken && left <= TimeSpan.Zero))
-            {
-                return attempt is Attempt.Held;
-            }
-
-            seen = attempt is Attempt.Outdated ? null : seen;
+            // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
+            reply = reply.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : reply;
+            Index = reply.Status is 200 ? reply.Read(VarData.Read).ModifyIndex : 0;
+            isHeld = reply.Status is 200 && IsLive;
+            return reply;
         }
+        finally
+        {
+            await (isHeld ? Task.CompletedTask : ReleaseAsync(Retries.GraceMin)).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Replaces the items of the variable, whose lock the caller holds.</summary>
+    public async Task<VarData> WriteAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellation)
+    {
+        // lock-acquire would also take a lock that was lost and is free again.
+        ApiReply reply = await RenewAsync(_usual, cancellation).ConfigureAwait(false) with { IsInDoubt = false };
+        reply =
+            reply.Status is 200 ? await TakeAsync(items, keepsItems: false, _usual, cancellation).ConfigureAwait(false) : reply;
+        return IsLoss(reply) && !reply.IsInDoubt
+            ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {reply.Problem}")
+            : reply.Read(VarData.Read);
     }
 
     /// <summary>Renews the lock for as long as that succeeds, and returns why it no longer does.</summary>
     public async Task<string> KeepAsync(CancellationToken released)
     {
-        // Only the word of a server ends the lock early. Any other error may be that of a proxy, and pass.
-        Retries retries = _usual with { Total = options.Ttl, When = static reply => reply.Status is not 200 && !IsLoss(reply) };
+        // Only a server's refusal ends the lock early. Any other error may come from a proxy, and be transient.
+        string cause = "";
+        Retries retries = _usual with
+        {
+            Total = TimeSpan.MaxValue,
+            When = static reply => reply.Status is not 200 && !IsLoss(reply),
+            Pausing = reply => cause = ": " + reply.Problem,
+        };
         while (true)
         {
             await Task.Delay(Left(RenewAt), _time, released).ConfigureAwait(false);
             using CancellationTokenSource late = new(Left(StopAt), _time);
             using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, released);
-            string cause = "";
+            cause = "";
             try
             {
-                Retries noted = retries with { Pausing = reply => cause = ": " + reply.Problem };
-                if (await RenewAsync(noted, either.Token).ConfigureAwait(false) is { Status: not 200 } refusal)
+                if (await RenewAsync(retries, either.Token).ConfigureAwait(false) is { Status: not 200 } refusal)
                 {
                     _mayHold = !IsLoss(refusal);
                     return $"the lock of \"{path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {refusal.Problem}";
@@ -104,15 +122,17 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     }
 
     /// <summary>Frees the lock if this caller may have it. A failure is only logged, because the lock then expires.</summary>
-    public async Task ReleaseAsync()
+    public Task ReleaseAsync() => ReleaseAsync(IsLive ? _usual.Total : Retries.GraceMin);
+
+    private async Task ReleaseAsync(TimeSpan retryTime)
     {
-        bool isLive = Left(StopAt) > TimeSpan.Zero;
-        Retries retries = isLive ? _usual with { Attempt = RenewalLimit } : new(TimeSpan.FromSeconds(2), TimeSpan.Zero);
+        bool isLive = IsLive;
+        Retries retries = _usual with { Attempt = RenewalLimit, Total = retryTime, Class = RequestClass.Renewal };
         ApiReply? reply;
         try
         {
             reply = _mayHold
-                ? await PutAsync("?lock-release", _proof, retries, CancellationToken.None).ConfigureAwait(false)
+                ? await PutWithinTtlAsync("?lock-release", _proof, retries, CancellationToken.None).ConfigureAwait(false)
                 : null;
         }
         catch (ObjectDisposedException)
@@ -120,69 +140,45 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
             reply = new(ApiReply.NotSent, "its client was disposed");
         }
 
-        // A repeated release is refused if its first attempt was carried out.
-        if (isLive && reply is { Status: not 200 } and ({ IsPassing: true } or { IsInDoubt: false }))
+        // A retried release is refused if its first attempt was applied.
+        if (isLive && reply is { Status: not 200 } and ({ IsPassing: true } or { IsInDoubt: false }) && !IsLoss(reply))
         {
             client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {reply.Problem}");
         }
     }
 
-    private static bool IsLoss(ApiReply reply) => reply.Status is Conflict || reply.Says("variable doesn't ");
-
-    private async Task<Attempt> AttemptAsync(VarData? stored, Retries retries, CancellationToken cancellation)
-    {
-        VarData wanted = _proof with { Path = path, Items = options.Items ?? stored?.Items };
-        ApiReply? reply = null;
-        if (options.Items is null && stored is { Items.Count: > 0 })
-        {
-            // lock-acquire has no check-and-set, and could undo a write since the read. A write with an id also locks.
-            reply = await TakeAsync($"?cas={stored.ModifyIndex}", wanted, retries, cancellation).ConfigureAwait(false);
-            if (reply.Status is Conflict)
-            {
-                return Met(reply).ModifyIndex > 0 || await client.IsMissingAsync(path, cancellation).ConfigureAwait(false)
-                    ? Attempt.Outdated
-                    : Attempt.Taken;
-            }
-        }
-
-        if (reply is null or { Status: 200 })
-        {
-            VarLockData terms = new(_proof.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
-            reply = await TakeAsync("?lock-acquire", wanted with { Lock = terms }, retries, cancellation).ConfigureAwait(false);
-        }
-
-        // The TTL may have begun with an earlier attempt, so only a renewal shows how long the lock lasts.
-        reply = reply.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : reply;
-        if (reply.Status is not 200 && IsLoss(reply))
-        {
-            return Attempt.Taken;
-        }
-
-        Index = reply.Read(VarData.Read).ModifyIndex;
-        return Left(StopAt) > TimeSpan.Zero ? Attempt.Held : Attempt.Outdated;
-    }
-
-    private async Task<ApiReply> TakeAsync(string query, VarData wanted, Retries retries, CancellationToken cancellation)
+    private async Task<ApiReply> TakeAsync(
+        IReadOnlyDictionary<string, string>? items, bool keepsItems, Retries retries, CancellationToken cancellation)
     {
         bool mayHaveHeld = _mayHold;
         _mayHold = true;
+        VarLockData terms = new(_proof.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
+        VarData wanted = _proof with { Path = path, Items = items, Lock = terms };
 
-        // A request that was sent gets time for its answer. Otherwise the release could overtake it, and leave the lock taken.
-        using CancellationTokenSource late = new();
-        await using var grace = cancellation.Register(() => late.CancelAfter(TimeSpan.FromSeconds(1))).ConfigureAwait(false);
-        ApiReply reply = await PutAsync(query, wanted, retries, late.Token).ConfigureAwait(false);
+        // A request that was sent gets time for its response. Otherwise the release could overtake it, and leave the lock taken.
+        using CancellationTokenSource late = new(Timeout.InfiniteTimeSpan, _time);
+        await using var grace = cancellation.Register(() => late.CancelAfter(Retries.GraceMin)).ConfigureAwait(false);
+        string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";
+        ApiReply reply = await PutWithinTtlAsync(query, wanted, retries, late.Token).ConfigureAwait(false);
         _mayHold = mayHaveHeld || reply is { Status: 200 } or { IsInDoubt: true };
         return reply;
     }
 
     private async Task<ApiReply> RenewAsync(Retries retries, CancellationToken cancellation)
     {
-        ApiReply reply = await PutAsync("?lock-renew", _proof, retries with { Attempt = RenewalLimit }, cancellation)
+        retries = retries with { Attempt = RenewalLimit, Class = RequestClass.Renewal };
+        ApiReply reply = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _proof, retries, cancellation)
             .ConfigureAwait(false);
-        Volatile.Write(ref _renewedAt, reply.Status is 200 ? reply.SentAt : _renewedAt);
+        if (reply.Status is 200 && reply.SentAt > Volatile.Read(ref _renewedAt))
+        {
+            Volatile.Write(ref _renewedAt, reply.SentAt);
+        }
+
         return reply;
     }
 
-    private Task<ApiReply> PutAsync(string query, VarData body, Retries retries, CancellationToken cancellation) =>
-        client.SendAsync(HttpMethod.Put, path, query, body, retries, cancellation);
+    private Task<ApiReply> PutWithinTtlAsync(string query, VarData body, Retries retries, CancellationToken cancellation) =>
+        Left(1) is { Ticks: > 0 } left
+            ? client.SendAsync(HttpMethod.Put, path, query, body, retries with { Cutoff = left }, cancellation)
+            : Task.FromResult(new ApiReply(ApiReply.NotSent, $"the TTL of the lock of \"{path}\" has passed"));
 }

@@ -21,6 +21,9 @@ public sealed record LockOptions
     /// <summary>How often a failed request is repeated.</summary>
     internal int RetriesMax { get; init; } = int.MaxValue;
 
+    /// <summary>Whether the client's log gets a line when the lock is lost.</summary>
+    internal bool IsLossLogged { get; init; } = true;
+
     /// <summary>Called once if another caller has the lock.</summary>
     internal Action? Taken { get; init; }
 }

@@ -8,20 +8,20 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _released = new();
     private readonly Lazy<Task> _release;
-    private readonly Task _keeping;
+    private readonly Action _leaveQueue;
 
-    private VariableLock(LockClaim claim)
+    internal VariableLock(LockClaim claim, Action leaveQueue, Action<string>? log)
     {
-        Claim = claim;
+        (Claim, _leaveQueue) = (claim, leaveQueue);
         _release = new(ReleaseAsync);
-        _keeping = KeepAsync();
+        _ = KeepAsync(log);
     }
 
     /// <summary>The path of the variable.</summary>
     public string Path => Claim.Path;
 
     /// <summary>
-    /// A number that is higher for each later holder. A paused program can outlive its lock, so send it to the services that
+    /// The fencing token: higher for each later holder. A paused program can outlive its lock, so send it to the services that
     /// the lock protects, and let them refuse a lower one than they have seen.
     /// </summary>
     public ulong FencingNumber => Claim.Index;
@@ -38,35 +38,32 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     /// <summary>
     /// Whether the holder may act now. It reads the clock, so it is right even in the first moment after a pause.
     /// </summary>
-    public bool IsHeld =>
-        !_release.IsValueCreated && !Lost.IsCancellationRequested && Claim.Left(LockClaim.StopAt) > TimeSpan.Zero;
+    public bool IsHeld => !_released.IsCancellationRequested && !Lost.IsCancellationRequested && Claim.IsLive;
 
     CancellationToken IDistributedSynchronizationHandle.HandleLostToken =>
         _release.IsValueCreated ? throw new ObjectDisposedException(nameof(VariableLock)) : Lost;
 
     internal LockClaim Claim { get; }
 
+    /// <summary>
+    /// Replaces all items of the locked variable. If the lock is no longer held, it throws a <see cref="ClusterException"/> of
+    /// the kind <see cref="ClusterErrorKind.Conflict"/>.
+    /// </summary>
+    public async Task<Variable> PutAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(items);
+        return IsHeld
+            ? Variable.Of(await Claim.WriteAsync(items, cancellationToken).ConfigureAwait(false))
+            : throw new ClusterException(ClusterErrorKind.Conflict, LossReason ?? $"the lock of \"{Path}\" is no longer held");
+    }
+
     /// <summary>Releases the lock. If no server answers, the lock expires instead.</summary>
     public ValueTask DisposeAsync() => new(_release.Value);
 
     /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => _release.Value.GetAwaiter().GetResult();
+    public void Dispose() => BlockingCall.Wait(_release.Value);
 
-    internal static async Task<VariableLock?> TryAcquireAsync(LockClaim claim, TimeSpan timeout, CancellationToken cancellation)
-    {
-        bool isHeld = false;
-        try
-        {
-            isHeld = await claim.AcquireAsync(timeout, cancellation).ConfigureAwait(false);
-            return isHeld ? new(claim) : null;
-        }
-        finally
-        {
-            await (isHeld ? Task.CompletedTask : claim.ReleaseAsync()).ConfigureAwait(false);
-        }
-    }
-
-    private async Task KeepAsync()
+    private async Task KeepAsync(Action<string>? log)
     {
         Task<string> keeping = Claim.KeepAsync(_released.Token);
         await ((Task)keeping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -76,15 +73,23 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
                 ? await keeping.ConfigureAwait(false)
                 : $"the lock of \"{Path}\" cannot be renewed: {keeping.Exception?.GetBaseException().Message}";
 
-            // A callback may dispose the lock, which waits for this method.
+            // The holder's callbacks run on the thread pool, so that their exceptions do not end this method.
             _ = _lost.CancelAsync();
+            _leaveQueue();
+            log?.Invoke($"A lock was lost, because {LossReason}");
         }
     }
 
     private async Task ReleaseAsync()
     {
-        await _released.CancelAsync().ConfigureAwait(false);
-        await _keeping.ConfigureAwait(false);
-        await Claim.ReleaseAsync().ConfigureAwait(false);
+        _ = _released.CancelAsync();
+        try
+        {
+            await Claim.ReleaseAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            _leaveQueue();
+        }
     }
 }

@@ -27,11 +27,11 @@ public sealed class VariableLockProvider(ClusterClient client, LockOptions? opti
 
         public IDistributedSynchronizationHandle? TryAcquire(
             TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-            TryAcquireAsync(timeout, cancellationToken).AsTask().GetAwaiter().GetResult();
+            BlockingCall.Wait(TryAcquireAsync(timeout, cancellationToken).AsTask());
 
         public IDistributedSynchronizationHandle Acquire(
             TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-            AcquireAsync(timeout, cancellationToken).AsTask().GetAwaiter().GetResult();
+            BlockingCall.Wait(AcquireAsync(timeout, cancellationToken).AsTask());
 
         // These two are not async, so that an invalid timeout throws at once.
         public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(

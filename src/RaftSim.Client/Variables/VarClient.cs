@@ -14,6 +14,11 @@ internal sealed class VarClient(ServerPool servers)
 
     public ServerPool Servers => servers;
 
+    public BlockingQueries BlockingQueries { get; } = new(servers);
+
+    /// <summary>Returns the error for a response that the caller did not expect.</summary>
+    public static ClusterException FailureOf(ApiReply reply) => Checked(reply).ToException();
+
     /// <summary>Returns the variable in the reply to a read, or <see langword="null"/> if there is no such variable.</summary>
     public static VarData? Found(ApiReply reply) =>
         reply.Status is 404 && reply.Says("variable not found") ? null : Checked(reply).Read(VarData.Read);
@@ -50,7 +55,7 @@ internal sealed class VarClient(ServerPool servers)
             .ConfigureAwait(false);
         if (reply.Status is not (200 or 204 or Conflict))
         {
-            throw Checked(reply).ToException();
+            throw FailureOf(reply);
         }
 
         // A repeated deletion conflicts with its own first attempt, if that was carried out.
@@ -68,35 +73,41 @@ internal sealed class VarClient(ServerPool servers)
     public async IAsyncEnumerable<VarData?> FollowAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
     {
         Retries retries = servers.Usual with { Total = TimeSpan.MaxValue };
+        path = VarData.CleanPath(path);
         for (ApiReply? reply = null; ;)
         {
-            yield return Found(reply = await ReadAfterAsync(path, reply, Wait, retries, cancellation).ConfigureAwait(false));
+            Task<ApiReply?> change = reply is null
+                ? Task.FromResult<ApiReply?>(null)
+                : BlockingQueries.WaitSharedAsync(path, reply.Index, cancellation);
+            reply = await ReadAfterAsync(path, change, reply is not null, () => retries, cancellation).ConfigureAwait(false);
+            yield return Found(reply);
         }
     }
 
-    /// <summary>Reads a variable when it has changed since an earlier reply, or when the wait is over.</summary>
+    /// <summary>Returns the response to a blocking query, or else reads the variable, and logs an outage meanwhile.</summary>
+    /// <param name="path">The variable.</param>
+    /// <param name="change">The blocking query.</param>
+    /// <param name="hasSucceeded">
+    /// Whether this read has worked before. Every error of a server or proxy is then transient.
+    /// </param>
+    /// <param name="retries">Returns the retries of the read, once the blocking query has ended.</param>
+    /// <param name="cancellation">Ends the wait.</param>
     public async Task<ApiReply> ReadAfterAsync(
-        string path, ApiReply? last, TimeSpan wait, Retries retries, CancellationToken cancellation)
+        string path, Task<ApiReply?> change, bool hasSucceeded, Func<Retries> retries, CancellationToken cancellation)
     {
         bool isAway = false;
-        retries = retries with
+        if (await change.ConfigureAwait(false) is { } changed)
         {
-            Attempt = last is null ? retries.Attempt : retries.Attempt + wait,
-
-            // The same read has succeeded before, so every error of a server or a proxy may pass.
-            When = last is null ? null : static reply => reply.IsPassing || reply.Status >= 500,
-            Pausing = reply => Report(away: true, $"Waiting for the cluster: {reply.Problem}"),
-        };
-        string query = last is null ? "" : $"?index={last.Index}&wait={GoDuration.Format(wait)}";
-        ApiReply next = await SendAsync(HttpMethod.Get, path, query, null, retries, cancellation).ConfigureAwait(false);
-        Report(away: isAway && next.IsPassing, "Watching again");
-
-        // A server or a proxy that does not wait must not cause a busy loop.
-        if (next.Index == last?.Index && servers.Options.Time.GetElapsedTime(next.SentAt) < wait)
-        {
-            await servers.PauseAsync(cancellation).ConfigureAwait(false);
+            return changed;
         }
 
+        Retries logged = retries() with
+        {
+            When = hasSucceeded ? static reply => reply.IsPassing || reply.Status >= 500 : null,
+            Pausing = reply => Report(away: true, $"Waiting for the cluster: {reply.Problem}"),
+        };
+        ApiReply next = await SendAsync(HttpMethod.Get, path, "", null, logged, cancellation).ConfigureAwait(false);
+        Report(away: isAway && next.IsPassing, "Watching again");
         return next;
 
         void Report(bool away, string line)

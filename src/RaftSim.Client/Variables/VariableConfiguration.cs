@@ -14,7 +14,7 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
         VarData? variable = null;
         try
         {
-            variable = client.GetAsync(path, CancellationToken.None).GetAwaiter().GetResult();
+            variable = BlockingCall.Wait(client.GetAsync(path, CancellationToken.None));
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.Unavailable && (isOptional || _watch is not null))
         {

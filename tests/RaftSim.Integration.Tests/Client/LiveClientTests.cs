@@ -48,6 +48,7 @@ public sealed class LiveClientTests : IDisposable
         await client.PutVariableAsync("filled", Items("kept"), null, Net);
         await CompeteAsync(client, "filled");
         Assert.Equal(Items("kept"), (await client.GetVariableAsync("filled", Net))!.Items);
+        await WriteAsHolderAsync(client);
 
         RaftPeer leader = Assert.Single((await client.GetRaftConfigurationAsync(false, Net)).Servers, static one => one.IsLeader);
         await LoseFirstAsync([.. servers.OrderBy(server => server[1] != leader.Address)]);
@@ -131,12 +132,23 @@ public sealed class LiveClientTests : IDisposable
             await using VariableLock held = await client.LockAsync(path, _lasting, Net);
             Assert.Equal(1, Interlocked.Increment(ref holders));
             Assert.True(held.FencingNumber > Interlocked.Exchange(ref fence, held.FencingNumber));
-            await Assert.ThrowsAsync<TimeoutException>(
-                async () => await standard.AcquireAsync(TimeSpan.FromMilliseconds(5), Net));
+            await Assert.ThrowsAsync<TimeoutException>(async () => await standard.AcquireAsync(TimeSpan.Zero, Net));
             Interlocked.Decrement(ref holders);
         }));
         await using IDistributedSynchronizationHandle? free = await standard.TryAcquireAsync(cancellationToken: Net);
         Assert.NotNull(free);
+    }
+
+    private async Task WriteAsHolderAsync(ClusterClient client)
+    {
+        await using (VariableLock held = await client.LockAsync("owned", _lasting, Net))
+        {
+            await held.PutAsync(Items("holder"), Net);
+            await RequireConflictAsync(client.PutVariableAsync("owned", Items("other"), null, Net));
+            Assert.Equal("1h0m0s", (await client.Variables.GetAsync("owned", Net))!.Lock!.TTL);
+        }
+
+        Assert.Equal(Items("holder"), (await client.GetVariableAsync("owned", Net))!.Items);
     }
 
     private async Task LoseFirstAsync(string[][] servers)

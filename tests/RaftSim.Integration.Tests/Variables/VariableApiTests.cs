@@ -45,6 +45,32 @@ public sealed class VariableApiTests
         Assert.Equal(204, (await other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip"))).Status);
     }
 
+    [Fact]
+    public async Task Locking_with_keep_items_undoes_no_write()
+    {
+        const string Stale = """{"Items":{"n":"stale"},"Lock":{"ID":"mine","TTL":"1h"}}""";
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"n":"first"}}""");
+
+        for (int n = 0; n < 50; n++)
+        {
+            string before = (await api.SendAsync("GET", "/v1/var/a")).Text;
+            Reply[] replies = await Task.WhenAll(
+                api.SendAsync("PUT", "/v1/var/a?lock-acquire&keep-items", Stale),
+                api.SendAsync("PUT", "/v1/var/a", $$$"""{"Items":{"n":"{{{n}}}"}}"""));
+
+            Assert.Contains("1h0m0s", replies[0].Text, StringComparison.Ordinal);
+            Assert.Equal(409, (await api.SendAsync("PUT", "/v1/var/a?lock-acquire&keep-items", "{}")).Status);
+            await api.SendAsync("PUT", "/v1/var/a?lock-release", """{"Lock":{"ID":"mine"}}""");
+            Assert.Equal(
+                ItemsOf(replies[1].Status == 200 ? replies[1].Text : before),
+                    ItemsOf((await api.SendAsync("GET", "/v1/var/a")).Text));
+        }
+
+        static string ItemsOf(string json) => System.Text.Json.Nodes.JsonNode.Parse(json)!["Items"]!.ToJsonString();
+    }
+
     // Each mistake gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
     [Fact]
     public async Task Mistakes_get_the_status_and_text_of_Nomad()

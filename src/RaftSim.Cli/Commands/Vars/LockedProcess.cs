@@ -40,6 +40,20 @@ internal sealed class LockedProcess : IAsyncDisposable
     /// <summary>The exit code that a shell reports for a program which that signal has ended.</summary>
     public int InterruptedCode => 128 + _signal;
 
+    /// <summary>
+    /// Ends this process by the signal that has ended the command, if this process has received it, too. A shell aborts its
+    /// script after Ctrl+C only if its child has died from the signal.
+    /// </summary>
+    public void DieLikeCommand(int exitCode)
+    {
+        if (_terminal.IsOfProcess && !OperatingSystem.IsWindows() && exitCode == InterruptedCode
+            && _signal is (Signals.Interrupt or Signals.Terminate or Signals.HangUp))
+        {
+            Signals.Reset(_signal);
+            Signals.Send(Environment.ProcessId, _signal);
+        }
+    }
+
     /// <summary>Starts to catch signals.</summary>
     public async Task CatchSignalsAsync()
     {

@@ -25,16 +25,24 @@ internal static class VarLock
         ProcessStartInfo start = await CommandStart.OfAsync([.. command], run.Options.Flag("shell"), run.Terminal);
         await using LockedProcess child = new(run.Terminal);
         await child.CatchSignalsAsync();
+        int exit = await RunLockedAsync(run, given.Path!, terms, child, start, string.Join(' ', command));
+        child.DieLikeCommand(exit);
+        return exit;
+    }
+
+    private static async Task<int> RunLockedAsync(
+        VarRun run, string path, LockOptions terms, LockedProcess child, ProcessStartInfo start, string commandLine)
+    {
         try
         {
             TimeSpan wait = run.Options.Flag("early-return") ? TimeSpan.Zero : Timeout.InfiniteTimeSpan;
-            await using VariableLock? held = await run.Client.TryLockAsync(given.Path!, wait, terms, child.Interrupted);
+            await using VariableLock? held = await run.Client.TryLockAsync(path, wait, terms, child.Interrupted);
             if (held is null)
             {
                 return 0;
             }
 
-            run.Options.Explain($"Holding the lock; running: {string.Join(' ', command)}");
+            run.Options.Explain($"Holding the lock; running: {commandLine}");
             int exit = await HoldAsync(held, child, start);
             run.Options.Explain("Releasing the lock");
             return exit;
@@ -58,6 +66,7 @@ internal static class VarLock
             Delay = options.Span("delay", given.Lock?.LockDelay)?.ToTimeSpan() ?? usual.Delay,
             Items = given.Items,
             Namespace = given.Namespace,
+            IsLossLogged = false,
             Backoff = Retries.Shorter(options.Span("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),
             RetriesMax = (int)(options.Number("max-retry", int.MaxValue) ?? int.MaxValue),
             Taken = run.Terminal.Screen is not null || options.Flag("verbose") ? () => run.Terminal.Error.WriteLine(taken) : null,

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 
@@ -100,6 +101,53 @@ public sealed partial class HangUpTests : IDisposable
         await terminal.KillAsync();
 
         Assert.Equal("exit code 0", await end.Out.WaitForAsync("exit code"));
+    }
+
+    [FactOn(Systems.Linux)]
+    public async Task The_keyboard_is_no_longer_read_after_an_ignored_hang_up()
+    {
+        await File.WriteAllTextAsync(_authority.PathOf("session"), $"""
+            stty rows 24 columns 100
+            trap '' HUP
+            echo "process $$"
+            exec dotnet "$PROGRAM" {Cluster}
+            """);
+        await using ChildServer terminal =
+            ChildServer.Run(_authority.PathOf(""), "script", "-qc", "exec sh session", "/dev/null");
+        string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
+        await terminal.Out.WaitForAsync("Ctrl+C");
+        using PeriodicTimer looks = new(Quick.StateInterval);
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        try
+        {
+            await UntilAsync(hasThread: true);
+            await ChildServer.SignalAsync($"{terminal.Id}", "KILL");
+            await UntilAsync(hasThread: false);
+        }
+        finally
+        {
+            await ChildServer.SignalAsync(id, "KILL");
+        }
+
+        async Task UntilAsync(bool hasThread)
+        {
+            while (HasKeyboardThread() != hasThread)
+            {
+                await looks.WaitForNextTickAsync(net.Token);
+            }
+        }
+
+        bool HasKeyboardThread() => Directory.GetDirectories($"/proc/{id}/task").Any(static task =>
+        {
+            try
+            {
+                return File.ReadAllText($"{task}/comm") is "keyboard\n";
+            }
+            catch (IOException)
+            {
+                return false;
+            }
+        });
     }
 
     private Task WriteTokenAsync(string secret) => File.WriteAllTextAsync(

@@ -47,6 +47,12 @@ internal static class HostingProgram
             return;
         }
 
+        if (args is [Client.BlockedPoolTests.Argument])
+        {
+            await Client.BlockedPoolTests.BlockAsync();
+            return;
+        }
+
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<IStateMachine>(new SumMachine());
         AddServer(builder, args);

@@ -97,7 +97,7 @@ public sealed class OperatorCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("127.0.0.1:4646")]
+    [InlineData("127.0.0.1:port")]
     [InlineData("ftp://127.0.0.1")]
     [InlineData("http://h?x=y")]
     [InlineData("s1")]

@@ -64,6 +64,19 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         Assert.Equal(7, await run.TerminateAsync());
     }
 
+    [FactOn(Systems.Linux)]
+    public async Task An_interrupt_aborts_the_script()
+    {
+        await using ChildServer script = ChildServer.Run(
+            _folder.Path, "setsid", "bash", "-c", $"{Lock} 'echo ready; exec sleep 600'; exit 5");
+        await script.Out.WaitForAsync("ready");
+
+        await ChildServer.SignalAsync($"-- -{script.Id}", "INT");
+
+        Assert.Equal(130, await script.EndAsync());
+        Assert.Contains("lock-release", _server.Requests[^1], StringComparison.Ordinal);
+    }
+
     // A job that a shell stops and continues, as with Ctrl+Z and bg, does both as a whole. So it does if only this program
     // gets the signals: its command must not run while no one renews the lock.
     [TheoryOn(Systems.Linux)]

@@ -99,31 +99,28 @@ public sealed class VarLockTests : IDisposable
         Assert.True(Is(server.Requests[^1], "release"));
     }
 
-    // A token that may not read the variable takes no lock, because that would remove the items.
     [Fact]
-    public async Task Items_that_cannot_be_read_are_kept()
+    public async Task A_token_that_may_only_write_runs_the_command()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "403 Permission denied");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            request => request.StartsWith("GET", StringComparison.Ordinal) ? "403 Permission denied" : "200 {}");
 
-        string error = await InProcess.FailAsync(_folder.Path, null, "var", "lock", server.Option, "a", "exit", "3");
+        (_, string error) =
+            await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 
-        Assert.EndsWith("would otherwise remove its items", error, StringComparison.Ordinal);
-        Assert.StartsWith("GET", Assert.Single(server.Requests), StringComparison.Ordinal);
+        Assert.StartsWith("warning: the token may not read \"a\"", error, StringComparison.Ordinal);
     }
 
+    // On Nomad, a plain write with an id would lock the variable for ever.
     [Fact]
-    public async Task Taking_the_lock_undoes_no_write()
+    public async Task A_variable_with_items_is_locked_only_by_lock_acquire()
     {
-        const string Newer = """{"ModifyIndex":6,"Items":{"k":"new"}}""";
-        await using ScriptedServer server = await ScriptedServer.StartAsync(
-            """200 {"ModifyIndex":5,"Items":{"k":"old"}}""", "409 " + Newer, "200 " + Newer,
-            "200 {}", "200 {}", "200 {}", "200 {}");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => """200 {"ModifyIndex":5,"Items":{"k":"old"}}""");
 
-        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "-early-return", "a", "exit 3");
+        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 
-        string stale = Assert.Single(server.Requests, static request => request.Contains("\"old\"", StringComparison.Ordinal));
-        Assert.StartsWith("PUT /v1/var/a?cas=5 ", stale, StringComparison.Ordinal);
-        Assert.Matches("lock-acquire .*\"k\":\"new\"", server.Requests[4]);
+        Assert.Matches("lock-acquire&keep-items .*\"k\":\"old\"", server.Requests[1]);
+        Assert.All(server.Requests[1..], static request => Assert.True(Is(request, "")));
     }
 
     private static bool Is(string request, string operation) => request.Contains("?lock-" + operation, StringComparison.Ordinal);

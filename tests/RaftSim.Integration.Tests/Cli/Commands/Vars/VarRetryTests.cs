@@ -38,7 +38,8 @@ public sealed class VarRetryTests
     {
         string restored = Stored.Replace('9', '4');
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            Missing, "200 " + Stored, "500 s1 is not running", "200 " + Stored, "200 " + restored, Missing);
+            Missing, "200 " + Stored, "500 No cluster leader", "500 s1 is not running", "200 " + Stored, "200 " + restored,
+                Missing);
         await using InProcess watch = InProcess.Start(Path.GetTempPath(), "var", "watch", server.Option, "a");
 
         await watch.Out.WaitForAsync("\"ModifyIndex\":9");

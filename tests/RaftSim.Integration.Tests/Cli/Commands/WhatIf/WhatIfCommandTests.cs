@@ -145,7 +145,7 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("--check-up --kill 1", "--check-up: asks its own questions, so it cannot be used with --kill")]
     [InlineData("lose-a-zone --check-up", "--check-up: lose-a-zone must describe only a cluster")]
     [InlineData("--html no/such/folder/p.html", "--html no/such/folder/p.html: ")]
-    [InlineData("--from 127.0.0.1:4646", "--from \"127.0.0.1:4646\": must be a URL such as http://127.0.0.1:4646")]
+    [InlineData("--from 127.0.0.1", "--from \"127.0.0.1\": must be a URL such as http://127.0.0.1:4646")]
     public async Task Invalid_input_is_reported_in_one_line(string arguments, string line)
     {
         await WriteAsync("empty.txt", "# What if?\n");

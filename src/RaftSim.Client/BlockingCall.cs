@@ -1,0 +1,41 @@
+namespace RaftSim.Client;
+
+/// <summary>
+/// Waits for a task on behalf of a synchronous method. The thread pool replaces blocked threads only slowly, so many such calls
+/// would starve the renewals of locks. Each call on a pool thread therefore raises the pool's minimum by one while it blocks.
+/// </summary>
+internal static class BlockingCall
+{
+    private static readonly Lock _gate = new();
+
+    /// <summary>Returns the result of a task, or throws its exception.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public static T Wait<T>(Task<T> task)
+    {
+        Wait((Task)task);
+        return task.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Waits for a task, and throws its exception.</summary>
+    public static void Wait(Task task)
+    {
+        bool isRaised = !task.IsCompleted && Thread.CurrentThread.IsThreadPoolThread && AddToMinimum(1);
+        try
+        {
+            task.GetAwaiter().GetResult();
+        }
+        finally
+        {
+            _ = isRaised && AddToMinimum(-1);
+        }
+    }
+
+    private static bool AddToMinimum(int threads)
+    {
+        lock (_gate)
+        {
+            ThreadPool.GetMinThreads(out int workers, out int ports);
+            return ThreadPool.SetMinThreads(Math.Max(1, workers + threads), ports);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+namespace RaftSim.Client;
+
+/// <summary>
+/// An HTTP handler whose connection pool can be replaced. Behind a load balancer, only a new connection reaches another server.
+/// Thread-safe.
+/// </summary>
+/// <param name="create">Creates a handler with an empty pool.</param>
+internal sealed class ReconnectingHandler(Func<HttpMessageHandler> create) : HttpMessageHandler
+{
+    private readonly Lock _gate = new();
+    private HttpMessageInvoker? _current = new(create());
+    private int _generation;
+
+    /// <summary>Counts the replacements.</summary>
+    public int Generation => Volatile.Read(ref _generation);
+
+    /// <summary>Replaces the pool, unless another caller has since this generation. Requests in flight complete.</summary>
+    public void Reconnect(int generation)
+    {
+        lock (_gate)
+        {
+            if (generation == _generation && _current is not null)
+            {
+                _current.Dispose();
+                (_current, _generation) = (new(create()), generation + 1);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_current is null, this);
+            return _current.SendAsync(request, cancellationToken);
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override void Dispose(bool disposing)
+    {
+        lock (_gate)
+        {
+            _current?.Dispose();
+            _current = null;
+        }
+
+        base.Dispose(disposing);
+    }
+}

@@ -1,0 +1,96 @@
+namespace RaftSim.Client;
+
+/// <summary>One caller's wait for a lock: in the queue of its client, and then at the cluster.</summary>
+internal sealed class LockAcquisition(VarClient client, LockQueues queues, string path, LockOptions options)
+{
+    private readonly TimeProvider _time = client.Servers.Options.Time;
+    private readonly long _start = client.Servers.Options.Time.GetTimestamp();
+    private Action? _taken = options.Taken;
+
+    private TimeSpan Elapsed => _time.GetElapsedTime(_start);
+
+    /// <summary>Takes the lock. Returns <see langword="null"/> if another caller has it for the whole time.</summary>
+    public async Task<VariableLock?> RunAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        (Task turn, Action leave) = queues.Join($"{options.Namespace} {path}");
+        VariableLock? held = null;
+        try
+        {
+            Task waited = turn.WaitAsync(timeout == TimeSpan.MaxValue ? Timeout.InfiniteTimeSpan : timeout, _time, cancellation);
+            await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            return held = turn.IsCompleted && await AcquireAsync(timeout, cancellation).ConfigureAwait(false) is { } claim
+                ? new(claim, leave, options.IsLossLogged ? client.Servers.Options.Log : null)
+                : null;
+        }
+        finally
+        {
+            if (held is null)
+            {
+                leave();
+            }
+        }
+    }
+
+    private async Task<LockClaim?> AcquireAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        ApiReply? seen = null;
+        while (true)
+        {
+            // The read ends when the holder releases the lock. A token that may not read can only poll.
+            TimeSpan wait = Retries.Shorter(Retries.Longer(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
+            bool polls = seen?.Status is 403;
+            await (polls ? Task.Delay(wait, _time, cancellation) : Task.CompletedTask).ConfigureAwait(false);
+            Task<ApiReply?> change = seen is null || polls ? Task.FromResult<ApiReply?>(null)
+                : client.BlockingQueries.WaitAsync(path, seen.Index, wait, cancellation);
+            seen = await client.ReadAfterAsync(path, change, seen is not null, () => RetriesFor(timeout), cancellation)
+                .ConfigureAwait(false);
+            VarData? stored = seen.Status is 403 ? null : VarClient.Found(seen);
+
+            // Only a management token sees that a variable is locked.
+            LockClaim claim = new(client, path, options);
+            ApiReply? reply = stored?.Lock is null
+                ? await claim.AcquireAsync(stored, RetriesFor(timeout), cancellation).ConfigureAwait(false)
+                : null;
+            if (reply?.Status is 200 && claim.IsLive)
+            {
+                WarnIfUnread(seen);
+                return claim;
+            }
+
+            if (reply is null || LockClaim.IsLoss(reply))
+            {
+                Interlocked.Exchange(ref _taken, null)?.Invoke();
+                if (Elapsed >= timeout)
+                {
+                    return null;
+                }
+            }
+            else
+            {
+                seen = MayRetry(reply, timeout) ? null : throw VarClient.FailureOf(reply);
+                await client.Servers.PauseAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private Retries RetriesFor(TimeSpan timeout) => client.Servers.Usual with
+    {
+        Total = timeout > TimeSpan.Zero ? Retries.Longer(timeout - Elapsed, Retries.GraceMin) : client.Servers.Usual.Total,
+        Count = options.RetriesMax,
+    };
+
+    // A claim lasts for one TTL. If an outage is longer, or the response came too late to be of use, the next claim goes on.
+    private bool MayRetry(ApiReply reply, TimeSpan timeout) => reply.Status is 200
+        || (reply.IsPassing && options.RetriesMax is int.MaxValue
+            && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.Usual.Total));
+
+    private void WarnIfUnread(ApiReply read)
+    {
+        if (read.Status is 403 && options.Items is null)
+        {
+            client.Servers.Options.Log?.Invoke(
+                $"warning: the token may not read \"{path}\"; on Nomad, and on RaftSim before 0.4.0, the lock removes its items");
+        }
+    }
+}

@@ -1,0 +1,94 @@
+namespace RaftSim.Client;
+
+/// <summary>
+/// The blocking queries of one client. Watches of the same variable share one. Each occupies a connection, so callers beyond a
+/// limit poll instead. Thread-safe.
+/// </summary>
+internal sealed class BlockingQueries(ServerPool servers)
+{
+    /// <summary>The most queries at once.</summary>
+    public const int ConcurrencyMax = 48;
+
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(string Path, ulong Index), SharedQuery> _shared = [];
+    private int _running;
+
+    /// <summary>
+    /// Waits until a variable has changed after an index, or the time is over. Returns <see langword="null"/> if the caller must
+    /// read the variable itself, because the query has failed or was not sent.
+    /// </summary>
+    public async Task<ApiReply?> WaitAsync(string path, ulong index, TimeSpan wait, CancellationToken cancellation)
+    {
+        bool hasSlot = Interlocked.Increment(ref _running) <= ConcurrencyMax;
+        ApiReply? reply = null;
+        try
+        {
+            if (hasSlot && wait > TimeSpan.Zero)
+            {
+                Retries once = new(wait + Retries.GraceAfter(wait), TimeSpan.Zero, 0) { Class = RequestClass.BlockingQuery };
+                string query = $"/v1/var/{path}?index={index}&wait={GoDuration.Format(wait)}";
+                reply = await servers.SendAsync(HttpMethod.Get, query, null, once, cancellation).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _running);
+        }
+
+        // A server or a proxy that does not wait must not cause a busy loop.
+        bool hasFailed = reply is null or { IsPassing: true } or { Status: >= 500 };
+        if (reply is null)
+        {
+            await Task.Delay(Retries.Shorter(wait, _pollInterval), servers.Options.Time, cancellation).ConfigureAwait(false);
+        }
+        else if ((hasFailed || reply.Index == index) && servers.Options.Time.GetElapsedTime(reply.SentAt) < wait)
+        {
+            await servers.PauseAsync(cancellation).ConfigureAwait(false);
+        }
+
+        return hasFailed ? null : reply;
+    }
+
+    /// <summary>Does the same for <see cref="VarClient.Wait"/>, with one query for all callers.</summary>
+    public async Task<ApiReply?> WaitSharedAsync(string path, ulong index, CancellationToken cancellation)
+    {
+        SharedQuery? query;
+        lock (_gate)
+        {
+            if (!_shared.TryGetValue((path, index), out query) || query.Reply.IsCompleted)
+            {
+                CancellationTokenSource abandoned = new();
+                _shared[(path, index)] = query = new(WaitAsync(path, index, VarClient.Wait, abandoned.Token), abandoned);
+            }
+
+            query.Callers++;
+        }
+
+        try
+        {
+            return await query.Reply.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                if (--query.Callers == 0)
+                {
+                    _ = _shared.GetValueOrDefault((path, index)) == query && _shared.Remove((path, index));
+                    _ = query.Abandoned.CancelAsync();
+                }
+            }
+        }
+    }
+
+    private sealed class SharedQuery(Task<ApiReply?> reply, CancellationTokenSource abandoned)
+    {
+        public Task<ApiReply?> Reply => reply;
+
+        public CancellationTokenSource Abandoned => abandoned;
+
+        public int Callers { get; set; }
+    }
+}

@@ -1,0 +1,209 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Client;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Client;
+
+/// <summary>Tests how the client uses connections and time.</summary>
+public sealed class ClientConnectionTests
+{
+    [Theory]
+    [InlineData("a:1", false, "http://a:1")]
+    [InlineData("a:1, [::1]:2,https://c", false, "http://a:1 http://[::1]:2 https://c")]
+    [InlineData("http://me:x,y:3@a,10.0.0.1:2", true, "http://a https://10.0.0.1:2")]
+    public void An_address_needs_no_scheme(string list, bool hasTls, string expected) =>
+        Assert.Equal(expected.Split(' '), ApiAddress.ParseAll(new("", list), hasTls).Select(static address => address.Url));
+
+    [Fact]
+    public async Task A_retry_uses_a_new_connection()
+    {
+        using RawServer balancer = new((connection, _) => connection == 0 ? "500 No cluster leader" : "200 {}");
+        using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = Quick.SafetyNet });
+
+        Assert.NotNull(await client.GetVariableAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_deletion_whose_connection_closes_is_not_reported_as_a_conflict()
+    {
+        int deletions = 0;
+        using RawServer server = new((_, request) =>
+            request.StartsWith("GET", StringComparison.Ordinal) ? "200 {}" : ++deletions == 1 ? null : "409 {}");
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = Quick.SafetyNet });
+        await client.GetVariableAsync("a");
+
+        ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
+
+        Assert.Equal(ClusterErrorKind.OutcomeUnknown, error.Kind);
+    }
+
+    [Theory]
+    [InlineData(false, 2, 3)]
+    [InlineData(true, 1, 2)]
+    [InlineData(false, 20, 30)]
+    public Task A_call_to_hanging_servers_ends_near_its_timeout(bool locks, int seconds, int limit) => Quick.OnThreadAsync(() =>
+    {
+        FakeTimeProvider time = new();
+        HangingHandler servers = new();
+        TimeSpan timeout = TimeSpan.FromSeconds(seconds);
+        using ClusterClient client = new(new ClusterClientOptions
+        {
+            Address = "a:1,b:1,c:1", Time = time, Handler = () => servers, RetryTime = locks ? Quick.SafetyNet : timeout,
+        });
+        Task call = locks ? client.TryLockAsync("a", timeout) : client.GetVariableAsync("a");
+
+        for (int step = 0; step < limit * 100; step++)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(10));
+        }
+
+        Assert.Equal(ClusterErrorKind.Unavailable, Assert.IsType<ClusterException>(call.Exception?.InnerException).Kind);
+        Assert.Equal(["a", "b", "c"], servers.Hosts);
+        return call;
+    });
+
+    [Fact]
+    public async Task Locks_and_watches_wait_for_a_cluster_that_starts_later()
+    {
+        int port = ChildServer.FreePorts(1)[0];
+        using SemaphoreSlim waiting = new(0);
+        using ClusterClient client =
+            new(new ClusterClientOptions { Address = $"127.0.0.1:{port}", RetryTime = default, Log = _ => waiting.Release() });
+        Task<VariableLock> locking = client.LockAsync("a", new() { Ttl = TimeSpan.FromHours(1) });
+        Task<Variable?> watching = client.WatchVariableAsync("a").FirstAsync().AsTask();
+        Assert.True(await waiting.WaitAsync(Quick.SafetyNet) && await waiting.WaitAsync(Quick.SafetyNet));
+
+        using RawServer server = new(static (_, _) => "200 {}", port);
+
+        await using VariableLock held = await locking.WaitAsync(Quick.SafetyNet);
+        Assert.NotNull(await watching.WaitAsync(Quick.SafetyNet));
+    }
+
+    [Fact]
+    public async Task Callers_of_one_client_queue_for_a_lock_without_requests()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "200 {}");
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Time = RunningTime.Clock });
+        LockOptions terms = new() { Ttl = TimeSpan.FromHours(1) };
+        VariableLock first = await client.LockAsync("a", terms);
+        int requests = server.Requests.Length;
+        Task[] others =
+            [.. Enumerable.Range(0, 150).Select(async _ => await (await client.LockAsync("a", terms)).DisposeAsync())];
+
+        Assert.Null(await client.TryLockAsync("a"));
+        Assert.Equal(requests, server.Requests.Length);
+        await first.DisposeAsync();
+        await Task.WhenAll(others).WaitAsync(Quick.SafetyNet);
+        Assert.Equal(151 * (requests + 1), server.Requests.Length);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(150, BlockingQueries.ConcurrencyMax)]
+    public Task Watches_share_a_bounded_number_of_blocking_queries(int paths, int queries) => Quick.OnThreadAsync(() =>
+    {
+        HangingHandler server = new() { AnswersPlainReads = true };
+        using ClusterClient client =
+            new(new ClusterClientOptions { Address = "a:1", Time = new FakeTimeProvider(), Handler = () => server });
+
+        Task[] watches =
+            [.. Enumerable.Range(0, 150).Select(i => client.WatchVariableAsync($"v{i % paths}").CountAsync().AsTask())];
+
+        Assert.Equal(queries, server.Hosts.Count);
+        return watches;
+    });
+
+    [Fact]
+    public async Task A_conflict_has_the_current_variable_and_a_lost_lock_is_logged()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            """409 {"ModifyIndex":4,"Items":{"n":"2"}}""", "200 {}", "200 {}", "200 {}", "409 variable doesn't hold a lock");
+        FakeTimeProvider time = new();
+        TaskCompletionSource<string> logged = new();
+        ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Time = time, Log = logged.SetResult });
+        await using ServiceProvider services = new ServiceCollection().AddSharedClusterClient(client).BuildServiceProvider();
+        Assert.Same(client, services.GetRequiredService<ClusterClient>());
+        Dictionary<string, string> items = new() { ["n"] = "1" };
+
+        ClusterException conflict = await Assert.ThrowsAsync<ClusterException>(() => client.PutVariableAsync("a", items, 3));
+        await using VariableLock held = await client.LockAsync("a", new() { Ttl = TimeSpan.FromMinutes(100) });
+        time.Advance(TimeSpan.FromMinutes(20));
+
+        Assert.Equal((4UL, "2"), (conflict.Current!.ModifyIndex, conflict.Current.Items["n"]));
+        Assert.StartsWith("A lock was lost, because", await logged.Task.WaitAsync(Quick.SafetyNet), StringComparison.Ordinal);
+        Assert.Equal(ClusterErrorKind.Conflict, (await Assert.ThrowsAsync<ClusterException>(() => held.PutAsync(items))).Kind);
+    }
+
+    private sealed class HangingHandler : HttpMessageHandler
+    {
+        public ConcurrentQueue<string> Hosts { get; } = new();
+
+        public bool AnswersPlainReads { get; init; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (AnswersPlainReads && request.RequestUri!.Query.Length == 0)
+            {
+                return Task.FromResult(new HttpResponseMessage { Content = new StringContent("{}") });
+            }
+
+            Hosts.Enqueue(request.RequestUri!.Host);
+            TaskCompletionSource<HttpResponseMessage> never = new();
+            cancellationToken.Register(() => never.SetCanceled(cancellationToken));
+            return never.Task;
+        }
+    }
+
+    // Gets the number of the connection and the request line, and returns "STATUS BODY", or null to close the connection.
+    private sealed class RawServer : IDisposable
+    {
+        private readonly TcpListener _listener;
+
+        public RawServer(Func<int, string, string?> respond, int port = 0)
+        {
+            _listener = new(IPAddress.Loopback, port);
+            _listener.Start();
+            _ = AcceptAsync(respond);
+        }
+
+        public string Address => $"{_listener.LocalEndpoint}";
+
+        public void Dispose() => _listener.Dispose();
+
+        private static async Task ServeAsync(TcpClient connection, Func<string, string?> respond)
+        {
+            using StreamReader reader = new(connection.GetStream());
+            while (await reader.ReadLineAsync() is { } request)
+            {
+                int length = 0;
+                while (await reader.ReadLineAsync() is { Length: > 0 } header)
+                {
+                    length = header.Split(": ") is ["Content-Length", var number] ? int.Parse(number, null) : length;
+                }
+
+                _ = length > 0 ? await reader.ReadBlockAsync(new char[length]) : 0;
+                if ((request.Contains("/ui/lab", StringComparison.Ordinal) ? "404 " : respond(request)) is not { } reply)
+                {
+                    return;
+                }
+
+                await connection.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes(
+                    $"HTTP/1.1 {reply[..3]} X\r\nContent-Length: {reply.Length - 4}\r\n\r\n{reply[4..]}"));
+            }
+        }
+
+        private async Task AcceptAsync(Func<int, string, string?> respond)
+        {
+            for (int count = 0; ; count++)
+            {
+                int number = count;
+                _ = ServeAsync(await _listener.AcceptTcpClientAsync(), request => respond(number, request));
+            }
+        }
+    }
+}
