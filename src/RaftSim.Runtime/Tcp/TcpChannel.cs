@@ -21,6 +21,9 @@ internal sealed class TcpChannel(Socket socket)
     /// <summary>The connected socket.</summary>
     public Socket Socket => socket;
 
+    /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
+    public System.Net.IPAddress? DialedAddress { get; init; }
+
     /// <summary>Whether the connection uses TLS.</summary>
     public bool IsSecure => _tls is not null;
 

@@ -39,7 +39,8 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
     {
         long start = owner.Time.GetTimestamp();
         TimeSpan leastShare = owner.Options.ConnectTimeout / AddressesAtOnce;
-        IPEndPoint[] candidates = await routes.FindAsync(cancellation).ConfigureAwait(false);
+        using CancellationTokenSource slowLookup = new(leastShare, owner.Time);
+        (IPEndPoint[] candidates, bool isCached) = await routes.FindAsync(slowLookup.Token, cancellation).ConfigureAwait(false);
         List<string> reasons = [];
         SocketException? refusal = null;
         int refusals = 0;
@@ -76,7 +77,9 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         // Without a reason, resolving the name took all the time.
         throw reasons.Count == 0
             ? new OperationCanceledException(cancellation)
-            : new IOException(string.Join("; ", reasons), refusals == reasons.Count ? refusal : null);
+            : new IOException(
+                (isCached ? "its name was not resolved, and its previous address failed: " : "") + string.Join("; ", reasons),
+                refusals == reasons.Count ? refusal : null);
     }
 
     private async Task<TcpChannel> ConnectAsync(
@@ -102,7 +105,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         IPEndPoint candidate, string purpose, TlsCertificates? certificates, CancellationToken cancellation)
     {
         Socket socket = new(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        TcpChannel channel = new(socket);
+        TcpChannel channel = new(socket) { DialedAddress = candidate.Address };
         try
         {
             TcpSockets.Prepare(socket, owner.Options.WriteTimeout);

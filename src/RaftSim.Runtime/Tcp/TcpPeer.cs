@@ -1,3 +1,4 @@
+using System.Net;
 using RaftSim.Server;
 
 namespace RaftSim.Runtime;
@@ -11,6 +12,8 @@ internal sealed class TcpPeer
 
     // Why the address could not be reached since the last connection, each reason once.
     private readonly SortedSet<string> _reasons = new(StringComparer.Ordinal);
+    private ServerAddress _lastMisrouted;
+    private int _isResolving;
 
     public TcpPeer(TcpTransport owner, ServerAddress name, TcpAddress address)
     {
@@ -31,7 +34,10 @@ internal sealed class TcpPeer
     public bool TrySend(in Envelope envelope) =>
         (int)envelope.Lane < _lanes.Length && _lanes[(int)envelope.Lane].TrySend(envelope);
 
-    /// <summary>Ends the connections and continues with the next address of the name; false if it has only one.</summary>
+    /// <summary>
+    /// Ends the connections and continues with the next address of the name. If it has only one, returns false and looks it up
+    /// again.
+    /// </summary>
     public bool Reroute()
     {
         // Without a connection, the report is about one that has already ended.
@@ -41,7 +47,28 @@ internal sealed class TcpPeer
             Array.ForEach(_lanes, static lane => lane.Disconnect("trying another address of the host name"));
         }
 
+        DropStaleConnections();
         return _routes.HasSeveral;
+    }
+
+    /// <summary>
+    /// Notes that this peer's messages for another address arrive here. The report that tells it so must not follow the same
+    /// stale DNS records.
+    /// </summary>
+    public void NoteMisrouted(ServerAddress intended)
+    {
+        bool isNews;
+        lock (_reasons)
+        {
+            (isNews, _lastMisrouted) = (_lastMisrouted != intended, intended);
+        }
+
+        if (isNews)
+        {
+            TcpTransport.Log.Misrouted(_owner.Logger, Name, intended);
+        }
+
+        DropStaleConnections();
     }
 
     /// <summary>Whether nothing has been sent for a while.</summary>
@@ -88,5 +115,27 @@ internal sealed class TcpPeer
         }
 
         _owner.TellUnreachable(Name);
+    }
+
+    // Only on evidence of a wrong route: a connection that works must outlast a wrong answer from DNS.
+    private void DropStaleConnections()
+    {
+        if (_routes.IsName && Interlocked.Exchange(ref _isResolving, 1) == 0)
+        {
+            _ = Task.Run(DropStaleConnectionsAsync);
+        }
+    }
+
+    private async Task DropStaleConnectionsAsync()
+    {
+        Task<IPAddress[]> lookup = _routes.ResolveAsync(_owner.Closing);
+        await ((Task)lookup).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        IPAddress[]? current = lookup.IsCompletedSuccessfully ? await lookup.ConfigureAwait(false) : null;
+        foreach (TcpPeerLane lane in _lanes.Where(lane => lane.ConnectedTo is { } old && current?.Contains(old) == false))
+        {
+            lane.Disconnect("the host name has another address now");
+        }
+
+        Volatile.Write(ref _isResolving, 0);
     }
 }

@@ -67,6 +67,9 @@ internal sealed partial class TcpPeerLane
     /// <summary>Whether the lane has a connection. It is read without the gate, so it may be slightly outdated.</summary>
     public bool IsConnected => Volatile.Read(ref _channel) is not null;
 
+    /// <summary>The address of the connection; <see langword="null"/> without one.</summary>
+    public System.Net.IPAddress? ConnectedTo => Volatile.Read(ref _channel)?.DialedAddress;
+
     /// <summary>Ends the connection, if there is one. The next message makes a new one.</summary>
     public void Disconnect(string reason)
     {

@@ -14,17 +14,41 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     private IPAddress[] _found = [];
     private IPAddress? _first;
 
+    /// <summary>Whether the address has a host name, and not an IP address.</summary>
+    public bool IsName => !IPAddress.TryParse(address.Host, out _);
+
     /// <summary>
-    /// Looks up the name. A lookup that takes longer than the caller waits continues, and the next caller gets its
-    /// result.
+    /// Looks up the name. If DNS fails or is slow, it returns the previous result, if there is one. A lookup that takes longer
+    /// than the caller waits continues, and the next caller gets its result.
     /// </summary>
-    public async Task<IPEndPoint[]> FindAsync(CancellationToken cancellation)
+    /// <param name="slow">Cancelled when the previous result is better than waiting.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    public async Task<(IPEndPoint[] Addresses, bool IsCached)> FindAsync(CancellationToken slow, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(address.Host, out IPAddress? ip))
         {
-            return [new(ip, address.Port)];
+            return ([new(ip, address.Port)], false);
         }
 
+        IPAddress[] found = Volatile.Read(ref _found);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(found.Length > 0 ? slow : default, cancellation);
+        bool isCached = false;
+        try
+        {
+            found = await ResolveAsync(either.Token).ConfigureAwait(false);
+        }
+        catch (Exception) when (found.Length > 0 && !cancellation.IsCancellationRequested)
+        {
+            isCached = true;
+        }
+
+        int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _first)));
+        return ([.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))], isCached);
+    }
+
+    /// <summary>Looks up the name, and returns at least one address.</summary>
+    public async Task<IPAddress[]> ResolveAsync(CancellationToken cancellation)
+    {
         Task<IPAddress[]> lookup;
         lock (_gate)
         {
@@ -34,11 +58,8 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         try
         {
             IPAddress[] found = [.. (await lookup.WaitAsync(cancellation).ConfigureAwait(false)).Distinct()];
-            Volatile.Write(ref _found, found);
-            int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _first)));
-            return found.Length > 0
-                ? [.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))]
-                : throw new SocketException((int)SocketError.HostNotFound);
+            Volatile.Write(ref _found, found.Length > 0 ? found : throw new SocketException((int)SocketError.HostNotFound));
+            return found;
         }
         finally
         {

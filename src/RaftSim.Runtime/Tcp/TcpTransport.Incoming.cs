@@ -32,7 +32,16 @@ public sealed partial class TcpTransport
 
     internal void ReturnReaderThread() => Interlocked.Decrement(ref _readerThreads);
 
-    internal void Receive(in Server.Envelope envelope) => _received(envelope);
+    internal void Receive(in Server.Envelope envelope)
+    {
+        if (envelope.Message.Body is Server.Announcement { NotAt: { IsNone: false } intended }
+            && _peers.TryGetValue(intended, out TcpPeer? peer))
+        {
+            peer.Unreached($"it leads to another server, {envelope.FromAddress}; check DNS");
+        }
+
+        _received(envelope);
+    }
 
     // Returns the pause before the next attempt to accept a connection.
     private TimeSpan NoteAcceptFailure(SocketException fault)

@@ -41,6 +41,9 @@ public sealed partial class TcpTransport
         [LoggerMessage(112, LogLevel.Warning, "Connected to {Address} {How} TLS; upgrade mode allows both")]
         public static partial void WithoutTls(ILogger logger, System.Net.IPEndPoint address, string how);
 
+        [LoggerMessage(113, LogLevel.Warning, "Messages from {Sender} for {Intended} arrive at this server instead; check DNS")]
+        public static partial void Misrouted(ILogger logger, ServerAddress sender, ServerAddress intended);
+
         [LoggerMessage(110, LogLevel.Warning,
             "Closed {Count} more connections in {Seconds} s, the last from {Remote}: {Reason}")]
         public static partial void MoreRefused(ILogger logger, int count, long seconds, string remote, string reason);

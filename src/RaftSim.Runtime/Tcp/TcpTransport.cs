@@ -119,8 +119,20 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public bool TrySend(in Envelope envelope) =>
-        !envelope.ToAddress.IsNone && PeerAt(envelope.ToAddress) is { } peer && peer.TrySend(envelope);
+    public bool TrySend(in Envelope envelope)
+    {
+        if (envelope.ToAddress.IsNone || PeerAt(envelope.ToAddress) is not { } peer)
+        {
+            return false;
+        }
+
+        if (envelope.Message.Body is Announcement { NotAt: { IsNone: false } intended })
+        {
+            peer.NoteMisrouted(intended);
+        }
+
+        return peer.TrySend(envelope);
+    }
 
     /// <inheritdoc/>
     public bool Reroute(ServerAddress address) => _peers.TryGetValue(address, out TcpPeer? peer) && peer.Reroute();

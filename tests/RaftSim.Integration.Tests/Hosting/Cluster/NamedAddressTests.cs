@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -46,6 +47,51 @@ public sealed class NamedAddressTests
 
         TcpTransportOptions Resolving(TcpTransportOptions tcp) =>
             tcp with { Resolve = name => Task.FromResult<IPAddress[]>([records[0], records[name[1] - '0']]) };
+    }
+
+    // The digits are the servers to which the three names lead at first. All of them, or only two, are wrong.
+    [TheoryOn(Systems.Linux)]
+    [InlineData(Engines.Builtin, "231", true)]
+    [InlineData(Engines.Builtin, "213", true)]
+    [InlineData(Engines.Builtin, "312", false)]
+    [InlineData(Engines.DotNext, "231", true)]
+    [InlineData(Engines.DotNext, "321", false)]
+    public async Task Servers_find_each_other_when_swapped_records_are_corrected(string engine, string stale, bool isRestart)
+    {
+        await using NamedServers servers = new(engine, NextRecords());
+        if (isRestart)
+        {
+            await servers.StartAllAsync();
+            await servers.RequireClusterAsync();
+            await servers.StopAllAsync();
+        }
+
+        servers.Dns = number => Task.FromResult<IPAddress[]>([servers.Records[stale[number] - '1']]);
+        await servers.StartAllAsync();
+        await servers.Log.LineWithAsync("check DNS");
+        servers.Dns = number => Task.FromResult<IPAddress[]>([servers.Records[number]]);
+
+        await servers.RequireClusterAsync();
+    }
+
+    [TheoryOn(Systems.Linux)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, false)]
+    public async Task A_restarted_server_is_reached_while_its_name_is_not_resolved(string engine, bool hangs)
+    {
+        await using NamedServers servers = new(engine, NextRecords());
+        await servers.StartAllAsync();
+        await servers.RequireClusterAsync();
+
+        servers.Dns = number => (number, hangs) switch
+        {
+            (0, true) => new TaskCompletionSource<IPAddress[]>().Task,
+            (0, false) => Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain)),
+            _ => Task.FromResult<IPAddress[]>([servers.Records[number]]),
+        };
+        await servers.RestartAsync(0);
+
+        await servers.RequireClusterAsync();
     }
 
     [Theory]
