@@ -43,6 +43,7 @@ internal static class ClusterCommand
         await using ClusterRun run = new(values, terminal, loggers);
         using IDisposable subscription = run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, raised));
         await run.StartAsync(reload.Interrupted);
+        _ = IgnoredSettings.WarnOfStoredAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
         if (display is not null)
         {
             display.MarkupLine($"Live page: [bold]{run.Addresses[0].Http}/ui/[/]");

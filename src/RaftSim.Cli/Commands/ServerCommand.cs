@@ -73,6 +73,7 @@ internal static class ServerCommand
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
         reload.Begin(server.Name, events, certificates, access);
+        _ = IgnoredSettings.WarnOfStoredAsync(values, server, terminal.Time, reload.Interrupted);
         await Ending.WaitAsync(server.Completion, reload.Interrupted);
 
         // The port closes first, so that clients turn to another server: this one would refuse their requests while it

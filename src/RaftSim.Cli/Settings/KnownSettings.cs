@@ -220,6 +220,13 @@ public static class KnownSettings
         .. Common.Select(ForOwnProcess),
     ];
 
+    /// <summary>The settings of both commands.</summary>
+    internal static IEnumerable<Setting> All => OfCluster.Concat(OfServer);
+
+    /// <summary>Returns the setting with a key in any letter case; <see langword="null"/> if there is none.</summary>
+    internal static Setting? Find(string key) =>
+        All.FirstOrDefault(known => string.Equals(known.Key, key, StringComparison.OrdinalIgnoreCase));
+
     // All servers of a cluster share one machine, which also has other work to do. A healthy server may therefore get
     // no processor time for a second.
     private static Setting ForOneMachine(Setting setting) => setting.Property?.Name switch

@@ -150,6 +150,11 @@ internal static class ServerSettings
         ServerAddress advertised = values.TextOrNull(KnownSettings.Advertise) is { } own
             ? PeerList.ParseAddresses(own, rule => values.Wrong(KnownSettings.Advertise, rule)).First()
             : default;
+        if (values.TextOrNull(KnownSettings.Advertise)?.Contains(',', StringComparison.Ordinal) == true)
+        {
+            values.WarnIgnored(KnownSettings.Advertise, $"a server has one address, so only {advertised} counts");
+        }
+
         foreach (ListedPeer peer in values.TextOrNull(KnownSettings.Peers) is { } text
             ? PeerList.Parse(text, rule => values.Wrong(KnownSettings.Peers, rule)) : [])
         {

@@ -31,6 +31,8 @@ internal sealed class SettingOptions
             }
         }
 
-        return SettingValues.Read(given, terminal);
+        SettingValues values = SettingValues.Read(given, terminal);
+        IgnoredSettings.WarnAtStart(values, parsed.CommandResult.Command.Name, [.. _options.Select(static option => option.Key)]);
+        return values;
     }
 }

@@ -1,8 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Numerics;
-using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Configuration.Json;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
@@ -14,22 +12,15 @@ namespace RaftSim.Cli.Settings;
 /// </summary>
 public sealed class SettingValues
 {
-    private const string FileName = "appsettings.json";
-
     // The same converter as configuration binding uses, so that both accept the same texts.
     private static readonly TypeConverter _durations = TypeDescriptor.GetConverter(typeof(Duration));
 
-    private readonly IConfigurationRoot _configuration;
-    private readonly IConfigurationProvider _commandLine;
+    // The strongest source comes first.
+    private readonly List<GivenSetting> _given = [];
     private readonly TextWriter _warnings;
     private readonly SortedSet<string> _warned = new(StringComparer.Ordinal);
 
-    private SettingValues(IConfigurationRoot configuration, TextWriter warnings)
-    {
-        _configuration = configuration;
-        _warnings = warnings;
-        _commandLine = configuration.Providers.Last();
-    }
+    private SettingValues(TextWriter warnings) => _warnings = warnings;
 
     /// <summary>
     /// Reads all sources. Throws <see cref="UsageException"/> if appsettings.json cannot be read or contains an unknown
@@ -39,33 +30,16 @@ public sealed class SettingValues
     /// <param name="terminal">The terminal of the process.</param>
     public static SettingValues Read(IEnumerable<KeyValuePair<Setting, string>> given, Terminal terminal)
     {
-        ConfigurationBuilder builder = new();
-        if (Directory.Exists(terminal.Folder))
-        {
-            builder.SetBasePath(terminal.Folder).AddJsonFile(FileName, optional: true, reloadOnChange: false);
-        }
-
-        builder.AddInMemoryCollection(OfEnvironment(terminal));
-        builder.AddInMemoryCollection(given.Select(value => new KeyValuePair<string, string?>(PathOf(value.Key), value.Value)));
-        try
-        {
-            IConfigurationRoot configuration = builder.Build();
-            RefuseUnknown(configuration);
-            return new SettingValues(configuration, terminal.Error);
-        }
-        catch (InvalidDataException e)
-        {
-            throw new UsageException($"{FileName} cannot be read: {OptionFile.CauseOf(e.GetBaseException())}", e);
-        }
+        ArgumentNullException.ThrowIfNull(terminal);
+        SettingValues values = new(terminal.Error);
+        values._given.AddRange(given.Select(static option => new GivenSetting(option.Key, option.Key.Option, option.Value)));
+        values._given.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
+        values._given.AddRange(SettingsFile.Read(terminal, values.Warn));
+        return values;
     }
 
     /// <summary>Returns the text of a setting, or <see langword="null"/> if no source sets it.</summary>
-    public string? TextOrNull(Setting setting)
-    {
-        IConfigurationSection section = _configuration.GetSection(PathOf(setting));
-        string[] items = [.. section.GetChildren().Select(item => item.Value ?? "")];
-        return items.Length > 0 ? string.Join(',', items) : section.Value;
-    }
+    public string? TextOrNull(Setting setting) => SourcesOf(setting).FirstOrDefault()?.Text;
 
     /// <summary>Returns the text of a setting or of its default. Throws <see cref="UsageException"/> if it has neither.</summary>
     public string Text(Setting setting) => TextOrNull(setting) ?? setting.Default
@@ -119,18 +93,23 @@ public sealed class SettingValues
         // A problem has the form "NAME VALUE: must …".
         string name = problem.Split(' ')[0];
         int rule = problem.IndexOf(": must", StringComparison.Ordinal);
-        Setting? setting = All.FirstOrDefault(known =>
+        Setting? setting = KnownSettings.All.FirstOrDefault(known =>
             string.Equals(known.Property?.Name ?? known.Key, name, StringComparison.Ordinal));
         throw setting is null || rule < 0 ? new UsageException(problem) : Wrong(setting, problem[(rule + 2)..]);
     }
 
     /// <summary>Creates an error that names the setting as its source does, its value, and the rule.</summary>
-    public UsageException Wrong(Setting setting, string rule)
-    {
-        IConfigurationProvider? source = _configuration.Providers.LastOrDefault(provider =>
-            provider.TryGet(PathOf(setting), out _) || provider.GetChildKeys([], PathOf(setting)).Any());
-        return new($"{NameOf(setting, source)} \"{Text(setting)}\": {rule}");
-    }
+    public UsageException Wrong(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
+
+    /// <summary>Warns that a setting has no effect, if a source sets it.</summary>
+    internal void WarnIgnored(Setting setting, string reason) =>
+        Warn(TextOrNull(setting) is null ? "" : $"{Describe(setting)} is ignored: {reason}");
+
+    private string Describe(Setting setting) =>
+        $"{SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option} \"{Text(setting)}\"";
+
+    private IEnumerable<GivenSetting> SourcesOf(Setting setting) =>
+        _given.Where(given => string.Equals(given.Setting.Key, setting.Key, StringComparison.Ordinal));
 
     // Returns the value of the strongest source. Where a zero counts as not set, the user gets a warning about it,
     // unless it makes no difference.
@@ -138,20 +117,17 @@ public sealed class SettingValues
         where T : struct, IEquatable<T>
     {
         string warning = "";
-        foreach (IConfigurationProvider source in _configuration.Providers.Reverse())
+        foreach (GivenSetting source in SourcesOf(setting))
         {
-            if (source.TryGet(PathOf(setting), out string? text) && text is not null)
+            string named = $"{source.Name} \"{source.Text}\"";
+            T value = read(source.Text) ?? throw new UsageException($"{named}: {rule}");
+            if (!setting.IsUnsetAtZero || !value.Equals(default))
             {
-                string named = $"{NameOf(setting, source)} \"{text}\"";
-                T value = read(text) ?? throw new UsageException($"{named}: {rule}");
-                if (!setting.IsUnsetAtZero || !value.Equals(default))
-                {
-                    Warn(warning);
-                    return value;
-                }
-
-                warning = warning.Length > 0 ? warning : $"{named}: 0 means not set; only the API can set it to 0";
+                Warn(warning);
+                return value;
             }
+
+            warning = warning.Length > 0 ? warning : $"{named}: 0 means not set; only the API can set it to 0";
         }
 
         string otherwise = setting.Default ?? throw new UsageException($"{setting.Option}: must be given");
@@ -162,67 +138,11 @@ public sealed class SettingValues
 
     private void Warn(string warning)
     {
-        if (warning.Length > 0 && _warned.Add(warning))
+        lock (_warned)
         {
-            _warnings.WriteLine($"warning: {warning}");
-        }
-    }
-
-    private string NameOf(Setting setting, IConfigurationProvider? source) => source switch
-    {
-        JsonConfigurationProvider => $"{FileName}: {PathOf(setting)}",
-        null => setting.Option,
-        _ => source == _commandLine ? setting.Option : setting.Variable,
-    };
-
-    private static string PathOf(Setting setting) => $"{Setting.Section}:{setting.Key}";
-
-    private static IEnumerable<Setting> All => KnownSettings.OfCluster.Concat(KnownSettings.OfServer);
-
-    private static List<KeyValuePair<string, string?>> OfEnvironment(Terminal terminal)
-    {
-        List<KeyValuePair<string, string?>> set = [];
-        foreach ((string name, string value) in terminal.Environment.OrderBy(variable => variable.Key, StringComparer.Ordinal))
-        {
-            if (!name.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
+            if (warning.Length > 0 && _warned.Add(warning))
             {
-                continue;
-            }
-
-            Setting? setting = All.FirstOrDefault(known => string.Equals(known.Variable, name, StringComparison.Ordinal));
-            if (setting is not null)
-            {
-                set.Add(new KeyValuePair<string, string?>(PathOf(setting), value));
-            }
-            else
-            {
-                terminal.Error.WriteLine($"warning: the environment variable {name} is not a setting and is ignored");
-            }
-        }
-
-        return set;
-    }
-
-    private static void RefuseUnknown(IConfigurationRoot configuration)
-    {
-        if (configuration[Setting.Section] is { Length: > 0 } text)
-        {
-            throw new UsageException($"{FileName}: {Setting.Section} \"{text}\": must be an object with settings");
-        }
-
-        foreach (IConfigurationSection section in configuration.GetSection(Setting.Section).GetChildren())
-        {
-            Setting? setting = All.FirstOrDefault(
-                known => string.Equals(known.Key, section.Key, StringComparison.OrdinalIgnoreCase));
-            if (setting is null)
-            {
-                throw new UsageException($"{FileName}: {section.Path} is not a setting; the settings are "
-                    + string.Join(", ", All.Select(known => known.Key).Distinct(StringComparer.Ordinal)));
-            }
-
-            if (setting.Value is not Setting.List && section.GetChildren().Any())
-            {
-                throw new UsageException($"{FileName}: {section.Path}: must be a single value");
+                _warnings.WriteLine($"warning: {CommandLine.LineOf(warning)}");
             }
         }
     }

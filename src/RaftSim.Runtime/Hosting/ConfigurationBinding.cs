@@ -11,7 +11,8 @@ namespace RaftSim.Runtime;
 /// Binds options as .NET's binder does, but also in a trimmed program. It reports the mistakes that the binder would skip
 /// silently or refuse without giving the rule: unknown keys and invalid values.
 /// </summary>
-internal sealed class ConfigurationBinding
+/// <param name="root">The program's configuration, which knows the order of the sources.</param>
+internal sealed class ConfigurationBinding(IConfigurationRoot? root)
 {
     // A program's whole configuration, passed by mistake, would have hundreds of unknown keys.
     private const int UnknownShownMax = 3;
@@ -37,9 +38,9 @@ internal sealed class ConfigurationBinding
     /// Sets the options. Returns the problems, one line each with the key, the value and the rule. If there are any, it
     /// sets nothing.
     /// </summary>
-    public static IReadOnlyList<string> Bind(IConfiguration section, RaftServerOptions options)
+    public static IReadOnlyList<string> Bind(IConfiguration section, RaftServerOptions options, IConfigurationRoot? root = null)
     {
-        ConfigurationBinding binding = new();
+        ConfigurationBinding binding = new(section as IConfigurationRoot ?? root);
         binding.Fill(section, new RaftServerOptions());
         if (binding._problems.Count == 0)
         {
@@ -116,11 +117,11 @@ internal sealed class ConfigurationBinding
         }
     }
 
-    // An environment variable or a command line has all items in one text. It replaces a list from a file.
-    private static void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
+    // An environment variable or a command line has all items in one text. Of a text and a list, the stronger source counts.
+    private void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
     {
         T[] listed = [.. entry.GetChildren().Select(read)];
-        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value)
+        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value) || IsListStronger(entry)
             ? listed
             : entry.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
                 .Select(static text => (T)_values[typeof(T)].Converter.ConvertFromInvariantString(text)!);
@@ -129,6 +130,11 @@ internal sealed class ConfigurationBinding
             list.Add(item);
         }
     }
+
+    private bool IsListStronger(IConfigurationSection entry) =>
+        root is not null && string.Equals(root[entry.Path], entry.Value, StringComparison.Ordinal)
+        && root.Providers.Reverse().TakeWhile(source => !source.TryGet(entry.Path, out _))
+            .Any(source => source.GetChildKeys([], entry.Path).Any());
 
     private ListedPeer ReadPeer(IConfigurationSection item) =>
         item.GetChildren().Any() ? Fill(item, default(ListedPeer)) : Read<ListedPeer>(item);

@@ -215,17 +215,18 @@ public static class RaftServerExtensions
         ArgumentNullException.ThrowIfNull(section);
         ArgumentNullException.ThrowIfNull(services);
         services.AddSingleton(new BoundSection(section));
-        return services.AddRaftServer(Bind, exitOnUncaughtFailure);
+        services.AddOptions<RaftServerOptions>().Configure<IServiceProvider>(Bind);
+        return services.AddRaftServer(options => configure?.Invoke(options), exitOnUncaughtFailure);
 
-        void Bind(RaftServerOptions options)
+        void Bind(RaftServerOptions options, IServiceProvider provider)
         {
-            if (ConfigurationBinding.Bind(section, options) is { Count: > 0 } problems)
+            IConfigurationRoot? root = provider.GetService<IConfiguration>() as IConfigurationRoot;
+            if (ConfigurationBinding.Bind(section, options, root) is { Count: > 0 } problems)
             {
                 throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), problems);
             }
 
             options.SkipSetting = section.GetSection(nameof(options.SkipCommands)).Path;
-            configure?.Invoke(options);
         }
     }
 }

@@ -160,6 +160,11 @@ internal sealed class AutopilotRunner(
         {
             events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
         }
+
+        foreach (string text in autopilot.ConflictingSettings)
+        {
+            events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.None, text, default);
+        }
     }
 
     private void ReportSilence(MonoTime now)

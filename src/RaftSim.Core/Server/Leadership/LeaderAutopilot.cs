@@ -51,6 +51,12 @@ internal sealed class LeaderAutopilot(
         }
     }
 
+    /// <summary>Describes settings that work against each other.</summary>
+    public IEnumerable<string> ConflictingSettings =>
+        EffectiveSettings is { } settings && State is { } current
+            ? SettingConflicts.Of(settings, current, self.HasOtherEngine ? null : self.Options.HeartbeatInterval)
+            : [];
+
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
     // Switches off the settings that need non-voters, until every server supports them.
@@ -148,7 +154,7 @@ internal sealed class LeaderAutopilot(
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
         problems.AddRange(Divergence.IsFound ? ["autopilot changes nothing while the leader's own state differs"] : []);
-        problems.AddRange(IgnoredSettings);
+        problems.AddRange(IgnoredSettings.Concat(ConflictingSettings));
         return string.Join("; ", problems);
     }
 }

@@ -209,6 +209,20 @@ public sealed class ConfigurationTests
         Assert.StartsWith(name is null ? "Name null: must be " : "Name \"\": must be ", wrong.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Raft:Join", "Raft:Join:0")]
+    [InlineData("Raft:Join:0", "Raft:Join")]
+    public void Of_a_list_and_a_text_the_stronger_source_counts(string weaker, string stronger)
+    {
+        IConfiguration root = new ConfigurationBuilder()
+            .AddInMemoryCollection([new("Raft:Name", "s1"), new(weaker, "weak:1")])
+            .AddInMemoryCollection([new(stronger, "strong:1")]).Build();
+        using ServiceProvider services =
+            new ServiceCollection().AddSingleton(root).AddRaftServer(root.GetSection("Raft")).BuildServiceProvider();
+
+        Assert.Equal([new("strong:1")], services.GetRequiredService<IOptions<RaftServerOptions>>().Value.Join);
+    }
+
     private static RaftServerOptions Read(Way way, string json) => Read(way, SectionOf(json));
 
     private static RaftServerOptions Read(Way way, IConfigurationSection section)

@@ -1,0 +1,60 @@
+using System.Globalization;
+
+namespace RaftSim.Cli.Settings;
+
+/// <summary>
+/// Reads settings from environment variables: <c>RAFTSIM_ELECTION_TIMEOUT</c>, or as in .NET <c>RaftSim__ElectionTimeout</c> and
+/// <c>RaftSim__Peers__0</c>. Letter case and separators do not matter.
+/// </summary>
+internal static class EnvironmentSettings
+{
+    /// <summary>Returns the settings. An unknown variable is only a warning, because other programs may use the prefix.</summary>
+    public static List<GivenSetting> Read(IReadOnlyDictionary<string, string> environment, Action<string> warn)
+    {
+        List<(GivenSetting Given, int? Item)> found = [];
+        foreach ((string name, string value) in environment.OrderBy(static variable => variable.Key, StringComparer.Ordinal))
+        {
+            string[] words = name.Split(['_', ':'], StringSplitOptions.RemoveEmptyEntries);
+            bool isOfHost = words is [var prefix, ..] && (Is(prefix, "DOTNET") || Is(prefix, "ASPNETCORE"));
+            if (words.AsSpan(isOfHost ? 1 : 0) is not [var section, _, ..] || !Is(section, Setting.Section))
+            {
+                continue;
+            }
+
+            int? item = int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : null;
+            Setting? setting = isOfHost ? null : KnownSettings.Find(string.Concat(words[1..(item is null ? ^0 : ^1)]));
+            if (setting is null || (item is not null && setting.Value is not Setting.List))
+            {
+                warn($"the environment variable {name} is not a setting and is ignored");
+            }
+            else
+            {
+                found.Add((new(setting, name, value), item));
+            }
+        }
+
+        return [.. found.GroupBy(static one => one.Given.Setting).Select(spellings => Choose([.. spellings], warn))];
+    }
+
+    private static bool Is(string word, string expected) => string.Equals(word, expected, StringComparison.OrdinalIgnoreCase);
+
+    // The documented name comes first, and a list in numbered variables last.
+    private static GivenSetting Choose((GivenSetting Given, int? Item)[] spellings, Action<string> warn)
+    {
+        GivenSetting[] items =
+            [.. spellings.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
+                .Select(static one => one.Given)];
+        GivenSetting[] all =
+        [
+            .. spellings.Where(static one => one.Item is null).Select(static one => one.Given)
+                .OrderBy(static given => !string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
+            .. items.Take(1).Select(first => first with { Text = string.Join(',', items.Select(static item => item.Text)) }),
+        ];
+        foreach (GivenSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
+        {
+            warn($"the environment variable {other.Name} is ignored, because {all[0].Name} has another value");
+        }
+
+        return all[0];
+    }
+}

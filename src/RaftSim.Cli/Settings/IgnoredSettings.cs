@@ -1,0 +1,59 @@
+using RaftSim.Autopilot;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Settings;
+
+/// <summary>Warns of settings that are given and valid, but have no effect.</summary>
+internal static class IgnoredSettings
+{
+    /// <summary>Warns of those of the other command, and of those that another setting overrides.</summary>
+    public static void WarnAtStart(SettingValues values, string command, IReadOnlyList<Setting> known)
+    {
+        foreach (Setting other in KnownSettings.All.ExceptBy(known.Select(static one => one.Key), static one => one.Key))
+        {
+            values.WarnIgnored(other, $"\"raftsim {command}\" has no such setting");
+        }
+
+        if (values.Flag(KnownSettings.Ephemeral))
+        {
+            values.WarnIgnored(KnownSettings.DataDir, "--ephemeral keeps everything in memory");
+        }
+        else if (values.TextOrNull(KnownSettings.DataDir) is "")
+        {
+            values.WarnIgnored(KnownSettings.DataDir, "it is empty, so the data is in the current directory");
+        }
+
+        if (values.TextOrNull(KnownSettings.AclFile) is not null && !values.Flag(KnownSettings.Acl))
+        {
+            values.WarnIgnored(KnownSettings.Acl, "--acl-file enables access control");
+        }
+    }
+
+    /// <summary>Waits for a leader, and warns of autopilot settings that differ from the cluster's stored ones.</summary>
+    public static async Task WarnOfStoredAsync(
+        SettingValues values, IOperator server, TimeProvider time, CancellationToken stopping)
+    {
+        Setting[] given =
+        [
+            .. KnownSettings.Common.Where(one => one.Property?.DeclaringType == typeof(AutopilotConfig)
+                && values.TextOrNull(one) is not null && values.Value(one) is not (0UL or Duration { Nanos: 0 })),
+        ];
+        while (given.Length > 0)
+        {
+            if (await server.RequestAsync(new GetAutopilotConfigRequest(Stale: false), stopping) is AutopilotConfigReply stored)
+            {
+                foreach (Setting setting in given.Where(one => !values.Value(one).Equals(one.Property!.GetValue(stored.Config))))
+                {
+                    values.WarnIgnored(setting, FormattableString.Invariant(
+                        $"the cluster has stored {setting.Property!.GetValue(stored.Config)}; ")
+                        + "change that with \"raftsim operator autopilot set-config\"");
+                }
+
+                return;
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1), time, stopping);
+        }
+    }
+}

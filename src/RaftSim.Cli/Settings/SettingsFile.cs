@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Configuration;
+
+namespace RaftSim.Cli.Settings;
+
+/// <summary>Reads settings from appsettings.json and, as in .NET, from the file of the environment that overrides it.</summary>
+internal static class SettingsFile
+{
+    /// <summary>
+    /// Returns the settings, those of the stronger file first. Throws <see cref="UsageException"/> if a file cannot be read, or
+    /// its section has an unknown key.
+    /// </summary>
+    public static IEnumerable<GivenSetting> Read(Terminal terminal, Action<string> warn)
+    {
+        string environment =
+            terminal.Variable("DOTNET_ENVIRONMENT") ?? terminal.Variable("ASPNETCORE_ENVIRONMENT") ?? "Production";
+        return Directory.Exists(terminal.Folder)
+            ? [.. Read(terminal.Folder, $"appsettings.{environment}.json", warn),
+                .. Read(terminal.Folder, "appsettings.json", warn)]
+            : [];
+    }
+
+    private static List<GivenSetting> Read(string folder, string file, Action<string> warn)
+    {
+        string path = Path.Combine(folder, file);
+        if (!File.Exists(path))
+        {
+            EnumerationOptions anyCase = new() { MatchCasing = MatchCasing.CaseInsensitive, IgnoreInaccessible = true };
+            foreach (string other in Path.GetFileName(path) == file ? Directory.GetFiles(folder, file, anyCase) : [])
+            {
+                warn($"{Path.GetFileName(other)} is not read: it must be a file named {file}");
+            }
+
+            return [];
+        }
+
+        try
+        {
+            using FileStream content = File.OpenRead(path);
+            IConfigurationRoot root = new ConfigurationBuilder().AddJsonStream(content).Build();
+            WarnOfMisplaced(root, file, warn);
+            return root[Setting.Section] is { Length: > 0 } text
+                ? throw new UsageException($"{file}: {Setting.Section} \"{text}\": must be an object with settings")
+                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file)).OfType<GivenSetting>()];
+        }
+        catch (Exception e) when (e is not (UsageException or IOException or UnauthorizedAccessException))
+        {
+            throw new UsageException($"{file} cannot be read: {OptionFile.CauseOf(e.GetBaseException())}", e);
+        }
+    }
+
+    // A null is not set.
+    private static GivenSetting? Read(IConfigurationSection key, string file)
+    {
+        Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(
+            $"{file}: {key.Path} is not a setting; the settings are "
+            + string.Join(", ", KnownSettings.All.Select(static known => known.Key).Distinct(StringComparer.Ordinal)));
+        string name = $"{file}: {Setting.Section}:{setting.Key}";
+        IConfigurationSection[] items = [.. key.GetChildren()];
+        return items switch
+        {
+            [] => key.Value is null ? null : new(setting, name, key.Value),
+            _ when setting.Value is not Setting.List => throw new UsageException($"{file}: {key.Path}: must be a single value"),
+            _ when Array.Exists(items, static item => item.GetChildren().Any() || !item.Key.All(char.IsAsciiDigit)) =>
+                throw new UsageException($"{file}: {key.Path}: must be a string, or an array of strings"),
+            _ => new(setting, name, string.Join(',', items.Select(static item => item.Value))),
+        };
+    }
+
+    // Only a warning, because the file may also belong to another program. Raft is the section in the library's examples.
+    private static void WarnOfMisplaced(IConfigurationRoot root, string file, Action<string> warn)
+    {
+        foreach (string key in root.GetChildren().Select(static section => section.Key))
+        {
+            string letters = string.Concat(key.Where(char.IsAsciiLetter)).ToUpperInvariant();
+            bool isOurs = letters is "RAFT" || letters.StartsWith("RAFTSIM", StringComparison.Ordinal)
+                || KnownSettings.Find(letters) is not null;
+            if (isOurs && !string.Equals(key, Setting.Section, StringComparison.OrdinalIgnoreCase))
+            {
+                warn($"{file}: {key} is ignored: settings must be in the section {Setting.Section}");
+            }
+        }
+    }
+}

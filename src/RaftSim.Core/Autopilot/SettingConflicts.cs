@@ -1,0 +1,39 @@
+using static System.FormattableString;
+
+namespace RaftSim.Autopilot;
+
+/// <summary>Finds settings that are valid alone, but work against each other.</summary>
+internal static class SettingConflicts
+{
+    /// <summary>Returns one line for each conflict, which names both settings.</summary>
+    /// <param name="settings">The settings of autopilot.</param>
+    /// <param name="state">The servers.</param>
+    /// <param name="heartbeatInterval">The interval at which followers hear the leader, if that setting decides it.</param>
+    public static IEnumerable<string> Of(AutopilotConfig settings, AutopilotState state, Duration? heartbeatInterval)
+    {
+        if (settings.LastContactThreshold <= heartbeatInterval)
+        {
+            yield return $"LastContactThreshold {settings.LastContactThreshold} is not above HeartbeatInterval "
+                + $"{heartbeatInterval}, so working servers are reported as unhealthy and are not promoted";
+        }
+
+        if (!settings.EnableRedundancyZones)
+        {
+            yield break;
+        }
+
+        // A server without a zone has a vote of its own.
+        string[] zones =
+        [
+            .. state.Servers.Where(static one => !ServerTraits.IsReadReplica(one.Server))
+                .Select(one => ServerTraits.ZoneOf(one.Server, settings)),
+        ];
+        int voters = zones.Count(static zone => zone.Length == 0)
+            + new SortedSet<string>(zones.Where(static zone => zone.Length > 0), StringComparer.Ordinal).Count;
+        if ((ulong)voters < settings.MinQuorum && voters < zones.Length)
+        {
+            yield return Invariant($"EnableRedundancyZones lets only {voters} of the servers vote, one in each zone. ")
+                + Invariant($"MinQuorum {settings.MinQuorum} limits only the removal of dead servers: add a zone");
+        }
+    }
+}

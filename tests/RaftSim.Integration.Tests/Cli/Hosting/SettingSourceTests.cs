@@ -1,0 +1,164 @@
+using System.Text.Json;
+using RaftSim.Cli;
+using RaftSim.Cli.Settings;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests that every setting, from every source, takes effect or is named in a message.</summary>
+public sealed class SettingSourceTests : IDisposable
+{
+    // The strongest first.
+    private static readonly string[] _sources =
+        ["option", "RAFTSIM_NAME", "RaftSim__Name", "appsettings.Production.json", "appsettings.json"];
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly List<KeyValuePair<Setting, string>> _options = [];
+    private readonly Dictionary<string, string> _environment = new(StringComparer.Ordinal);
+    private readonly StringWriter _warnings = new();
+
+    public static TheoryData<string> Keys => [.. KnownSettings.All.Select(static setting => setting.Key).Distinct()];
+
+    public void Dispose()
+    {
+        _folder.Dispose();
+        _warnings.Dispose();
+    }
+
+    // An empty value overrides, too. Each source in turn is stronger than all that have the setting already.
+    [Theory]
+    [MemberData(nameof(Keys))]
+    public void The_strongest_source_counts_and_errors_name_it(string key)
+    {
+        Setting setting = KnownSettings.Find(key)!;
+        foreach (string source in _sources.Reverse())
+        {
+            foreach (string value in (string[])[source, ""])
+            {
+                string name = Give(source, setting, value);
+                SettingValues values = Read();
+                Assert.Equal(value, values.TextOrNull(setting));
+                Assert.Equal($"{name} \"{value}\": rule", values.Wrong(setting, "rule").Message);
+            }
+        }
+
+        Assert.Contains($"RaftSim__{key} is ignored, because {setting.Variable} has", $"{_warnings}", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(Keys))]
+    public void Other_spellings_work_and_misplaced_ones_are_reported(string key)
+    {
+        Setting setting = KnownSettings.Find(key)!;
+        foreach (string name in (string[])[$"RaftSim:{key}", $"RAFTSIM__{key.ToUpperInvariant()}",
+            setting.Variable.ToLowerInvariant()])
+        {
+            _environment.Clear();
+            _environment[name] = "x";
+            Assert.Equal("x", Read().TextOrNull(setting));
+        }
+
+        _environment.Clear();
+        _environment[$"DOTNET_RaftSim__{key}"] = "x";
+        Write("appsettings.json", new Dictionary<string, string> { [key] = "x", [setting.Variable] = "x" });
+
+        Assert.Null(Read().TextOrNull(setting));
+        string[] names =
+            [$"DOTNET_RaftSim__{key} is not", $"appsettings.json: {key} is ignored", $"{setting.Variable} is ignored"];
+        Assert.All(names, name => Assert.Contains(name, $"{_warnings}", StringComparison.Ordinal));
+    }
+
+    // Source: dotnet/runtime#36542.
+    [Fact]
+    public void A_list_replaces_that_of_a_weaker_source()
+    {
+        Write("appsettings.json", new { RaftSim = new { Peers = (string[])["a", "b", "c"] } });
+        Assert.Equal("a,b,c", Read().TextOrNull(KnownSettings.Peers));
+
+        (_environment["RaftSim__Peers__10"], _environment["RaftSim__Peers__2"]) = ("e", "d");
+        Assert.Equal("d,e", Read().TextOrNull(KnownSettings.Peers));
+
+        Give("option", KnownSettings.Peers, "f");
+        Assert.Equal("f", Read().TextOrNull(KnownSettings.Peers));
+    }
+
+    [Theory]
+    [InlineData("RAFTSIM_TLS=true", "", "RAFTSIM_TLS \"true\" is ignored: \"raftsim server\" has no such setting")]
+    [InlineData("RaftSim__DataDir=d", "", "RaftSim__DataDir \"d\" is ignored: --ephemeral keeps everything in memory")]
+    [InlineData(
+        "RAFTSIM_ACL=false", "--acl-file=acl.json", "RAFTSIM_ACL \"false\" is ignored: --acl-file enables access control")]
+    public async Task A_server_warns_of_a_setting_without_effect(string variable, string option, string warning)
+    {
+        _environment[variable.Split('=')[0]] = variable.Split('=')[1];
+        Write("acl.json", new { Tokens = new[] { new { Secret = "the-token-of-the-file", Type = "management" } } });
+
+        await using InProcess server = Start("--ephemeral " + option);
+
+        await server.Error.WaitForAsync(warning);
+    }
+
+    [Fact]
+    public async Task A_server_warns_of_an_autopilot_setting_that_differs_from_the_stored_one()
+    {
+        await using (InProcess first = Start("--data-dir=s1 --min-quorum=1"))
+        {
+            string address = (await first.Out.WaitForAsync("http://")).Split(' ').Single(static one => one.StartsWith("http"));
+            await InProcess.EndAsync(0, _folder.Path, null, "var", "put", "-address", address, "a", "k=v");
+        }
+
+        await using InProcess second = Start("--data-dir=s1 --min-quorum=2");
+
+        await second.Error.WaitForAsync("--min-quorum \"2\" is ignored: the cluster has stored 1");
+    }
+
+    [Fact]
+    public async Task A_threshold_below_the_heartbeat_interval_is_reported_when_the_API_sets_it()
+    {
+        await using InProcess server = Start("--ephemeral --heartbeat-interval=150ms");
+        string address = (await server.Out.WaitForAsync("http://")).Split(' ').Single(static one => one.StartsWith("http"));
+
+        await InProcess.EndAsync(
+            0, _folder.Path, null, "operator", "autopilot", "set-config", "-address", address, "-last-contact-threshold=100ms");
+
+        await server.Out.WaitForAsync("LastContactThreshold 100ms is not above HeartbeatInterval 150ms");
+        Assert.Contains(
+            "LastContactThreshold 100ms", (await InProcess.EndAsync(0, _folder.Path, null, "status", "-address", address)).Out,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Zones_that_leave_fewer_voters_than_MinQuorum_are_explained()
+    {
+        await using InProcess cluster = InProcess.Start(
+            _folder.Path, "cluster --ephemeral --base-port 0 --redundancy-zones a,a,b --enable-redundancy-zones --min-quorum 3"
+                .Split(' '));
+
+        await cluster.Out.WaitForAsync("EnableRedundancyZones lets only 2 of the servers vote, one in each zone. MinQuorum 3");
+    }
+
+    private InProcess Start(string options) => InProcess.StartWith(
+        _folder.Path, _environment, $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {options}".Trim().Split(' '));
+
+    private string Give(string source, Setting setting, string value)
+    {
+        switch (source)
+        {
+            case "option":
+                _options.Insert(0, new(setting, value));
+                return setting.Option;
+            case "RAFTSIM_NAME" or "RaftSim__Name":
+                string name = source is "RAFTSIM_NAME" ? setting.Variable : $"RaftSim__{setting.Key}";
+                _environment[name] = value;
+                return name;
+            default:
+                Write(source, new { raftsim = new Dictionary<string, string> { [setting.Key.ToUpperInvariant()] = value } });
+                return $"{source}: RaftSim:{setting.Key}";
+        }
+    }
+
+    private void Write(string file, object content) =>
+        File.WriteAllText(Path.Combine(_folder.Path, file), JsonSerializer.Serialize(content));
+
+    private SettingValues Read() => SettingValues.Read(
+        _options, new() { Out = TextWriter.Null, Error = _warnings, Folder = _folder.Path, Environment = _environment });
+}
