@@ -58,6 +58,9 @@ internal sealed class ApplyStage : IApplyStage
         init => (_runner.Folder, _runner.SyncFolder) = (value, FileSync.SyncFolder);
     }
 
+    /// <summary>Whether this server leads in a term.</summary>
+    public Func<Term, bool> LeadsIn { get; init; } = static _ => false;
+
     /// <summary>Records durations.</summary>
     public ServerMetrics? Metrics { get; init; }
 
@@ -219,6 +222,13 @@ internal sealed class ApplyStage : IApplyStage
             }
 
             results[i] = _runner.Apply(entries[i]);
+
+            // Only the leader's refusal ends a restore. Another server, or a replay, must follow what is committed.
+            if (entries[i].Restore is { Verb: < RestoreVerb.Commit } && results[i].Outcome == ApplyOutcome.Applied
+                && LeadsIn(entries[i].Term) && HeapHeadroom.FindShortage() is { } shortage)
+            {
+                results[i] = _runner.RefuseRestore(entries[i].Index, shortage);
+            }
         }
 
         Metrics?.EndApply(startedAt);

@@ -251,6 +251,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
+            LeadsIn = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
             Folder = _stateMachine is IDiskStateMachine ? _parts.CreateStateFolder() : "",
             Posted = _options.Engine is null ? HandleHere : null,

@@ -131,6 +131,14 @@ public sealed class SessionMachine(IStateMachine machine)
         return new ApplyResult(index, Encoding.UTF8.GetBytes(_restoreProblem), ApplyOutcome.RestoreRefused);
     }
 
+    /// <summary>Gives up what a refused restore has received so far. The caller must dispose the returned object.</summary>
+    internal IDisposable? TakeRefusedSink()
+    {
+        ISnapshotSink? taken = _restoring;
+        _restoring = null;
+        return taken;
+    }
+
     /// <summary>Abandons the restore under way, if any. The caller must dispose the returned object.</summary>
     internal IDisposable? TakeRestore()
     {

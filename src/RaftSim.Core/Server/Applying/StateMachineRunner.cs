@@ -46,12 +46,19 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         catch (Exception e) when (RejectsRestore(e, entry.Restore))
         {
             // The state has not changed, because it changes only when a restore is committed.
-            return machine.RefuseRestore(entry.Index, e.Message);
+            return RefuseRestore(entry.Index, e.Message);
         }
         catch (Exception e) when (IsFailure(e))
         {
             throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{Advice(entry)}", e);
         }
+    }
+
+    /// <summary>Refuses the restore under way. Its sink is released at once, because memory may have run out.</summary>
+    internal ApplyResult RefuseRestore(LogIndex index, string problem)
+    {
+        Release(machine.TakeRefusedSink());
+        return machine.RefuseRestore(index, problem);
     }
 
     /// <summary>

@@ -1,0 +1,49 @@
+using RaftSim.Client;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests a server whose heap has no room for a second copy of its state. Source: hashicorp/consul#5356.</summary>
+[Extended]
+[Collection(Exclusive.Name)]
+public sealed class HeapLimitTests : IDisposable
+{
+    // A value takes two bytes for each character, so these fill more than half of the heap.
+    private const int Variables = 900;
+    private const int Characters = 60_000;
+    private const int HeapBytes = 192 << 20;
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_restore_that_does_not_fit_fails_and_the_server_runs_on(string engine)
+    {
+        int[] ports = ChildServer.FreePorts(2);
+        string address = $"127.0.0.1:{ports[0]}";
+        await using ChildServer server = ChildServer.Start(
+            "raftsim.dll", _folder.Path, new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}" },
+            [
+                "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
+                "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m",
+            ]);
+        await server.Out.WaitForAsync("Engine");
+        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Quick.SafetyNet });
+        Dictionary<string, string> items = new() { ["k"] = new('x', Characters) };
+        await Parallel.ForAsync(0, Variables, async (i, token) => await client.PutVariableAsync($"v{i}", items, null, token));
+        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "-address", address, "own.snap");
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            (_, string error) = await InProcess.EndAsync(
+                1, _folder.Path, null, "operator", "snapshot", "restore", "-address", address, "own.snap");
+            Assert.Matches("heap limit of 192 MiB|OutOfMemory|Insufficient memory", error);
+            await client.PutVariableAsync("after", items);
+        }
+
+        Assert.Equal(Variables + 1, await client.ListVariablesAsync().CountAsync());
+        Assert.Equal(0, await server.TerminateAsync());
+    }
+}
