@@ -29,13 +29,6 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
     /// <summary>Creates the reply to an invalid request.</summary>
     public static Answer Bad(string text) => Answer.Error(StatusCodes.Status400BadRequest, text);
 
-    /// <summary>Returns the rest of the path after a folder such as <c>/v1/acl/token/</c>.</summary>
-    public static string NameIn(ApiRequest request, string folder)
-    {
-        string path = request.Context.Request.Path.Value!;
-        return path[(path.IndexOf(folder, StringComparison.Ordinal) + folder.Length)..];
-    }
-
     /// <summary>Writes records, and creates the reply from the index of the entry.</summary>
     /// <param name="request">The request.</param>
     /// <param name="writes">The writes; the first is the one that was asked for.</param>

@@ -27,7 +27,7 @@ internal sealed class PolicyApi(AccessCalls calls)
 
     /// <summary><c>/v1/acl/policy/NAME</c>. The name <c>self</c> is the list of a token's policies.</summary>
     private Task PolicyAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
-        (request.Method, NameIn(request, "/v1/acl/policy/")) switch
+        (request.Method, request.NameAfter("/v1/acl/policy/")) switch
         {
             (_, "") => ApiCalls.BadRequest("Missing Policy Name"),
             ("GET", "self") => calls.ReadAsync(

@@ -57,7 +57,7 @@ internal sealed class TokenApi(AccessCalls calls)
 
     /// <summary><c>/v1/acl/token/ACCESSOR</c>. A client token may read only itself.</summary>
     private Task TokenAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
-        (request.Method, NameIn(request, "/v1/acl/token/")) switch
+        (request.Method, request.NameAfter("/v1/acl/token/")) switch
         {
             (_, "") => ApiCalls.BadRequest("Missing Token Accessor"),
             ("GET", var accessor) => calls.ReadAsync(request, (known, caller) => known.Tokens.GetValueOrDefault(accessor) switch

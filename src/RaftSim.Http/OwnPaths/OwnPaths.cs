@@ -24,17 +24,17 @@ internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
     private async Task<Answer> AnswerAsync(ApiRequest request, string path, Func<ApiCall, Task<IResult>> handler)
     {
         HttpRequest http = request.Context.Request;
+        string name = path.EndsWith('/') ? request.NameAfter(path) : "";
         if (http.Path.Value!.Contains("//", StringComparison.Ordinal))
         {
-            // As in Go's web server, a name never has an empty part.
-            string[] parts = (http.PathBase + http.Path).ToUriComponent().Split('/', StringSplitOptions.RemoveEmptyEntries);
-            return Answer.Redirect($"/{string.Join('/', parts)}{(http.Path.Value.EndsWith('/') ? "/" : "")}{http.QueryString}");
+            // As in Go's web server, a name never has an empty segment. It is encoded again, because it will be decoded again.
+            PathString route = new(http.Path.Value[..(http.Path.Value.IndexOf(path, StringComparison.Ordinal) + path.Length)]);
+            IEnumerable<string> segments = (http.PathBase + route).ToUriComponent().Split('/')
+                .Concat(name.Split('/').Select(Uri.EscapeDataString)).Where(static segment => segment.Length > 0);
+            return Answer.Redirect(
+                $"/{string.Join('/', segments)}{(http.Path.Value.EndsWith('/') ? "/" : "")}{http.QueryString}");
         }
 
-        // ASP.NET decodes every character but the slash.
-        string name = path.EndsWith('/')
-            ? AccessCalls.NameIn(request, path).Replace("%2F", "/", StringComparison.OrdinalIgnoreCase)
-            : "";
         try
         {
             return Answer.Of(await handler(new(request, name, calls.Access, bodies, _longReplies)).ConfigureAwait(false));
