@@ -6,18 +6,13 @@ namespace RaftSim.Http;
 
 /// <summary>The metrics of a server at one moment, with the names that dashboards for Nomad expect.</summary>
 /// <param name="Gauges">The names and values of the gauges.</param>
-/// <param name="Applied">
-/// The number of entries that the server has applied since it started, without those that it replayed from its disk. It is
-/// <see langword="null"/> while the server does not run.
-/// </param>
-/// <param name="Contacts">On the leader: the time since the last contact with each other server, in milliseconds.</param>
-internal sealed record Figures(
-    IReadOnlyList<KeyValuePair<string, double>> Gauges, double? Applied, IReadOnlyList<double> Contacts)
+/// <param name="Leader">The counter and the samples; <see langword="null"/> while the server does not run.</param>
+internal sealed record Figures(IReadOnlyList<KeyValuePair<string, double>> Gauges, LeaderFigures? Leader)
 {
-    /// <summary>The name of <see cref="Applied"/>.</summary>
+    /// <summary>The name of the counter of entries.</summary>
     public const string AppliedName = "nomad.raft.apply";
 
-    /// <summary>The name of <see cref="Contacts"/>.</summary>
+    /// <summary>The name of the samples of the last contact.</summary>
     public const string ContactsName = "nomad.raft.leader.lastContact";
 
     /// <summary>Gets the metrics from a server. Only a leader has an autopilot.</summary>
@@ -26,7 +21,7 @@ internal sealed record Figures(
         CancellationToken cancellation = request.Context.RequestAborted;
         if (await request.Server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) is not AgentReply agent)
         {
-            return new Figures([], null, []);
+            return new Figures([], null);
         }
 
         RaftStatus status = agent.Status;
@@ -35,7 +30,7 @@ internal sealed record Figures(
             new("nomad.raft.appliedIndex", status.Applied.Value),
             new("nomad.raft.commitIndex", status.Commit.Value),
             new("nomad.raft.lastIndex", status.LastIndex.Value),
-            new("nomad.raft.peers", status.Configuration.VoterCount),
+            new("nomad.raft.peers", status.Configuration.Servers.Length),
             new("nomad.raft.term", status.Term.Value),
         ];
         AutopilotState? state = status.Role == RaftRole.Leader
@@ -47,10 +42,6 @@ internal sealed record Figures(
             gauges.Add(new("nomad.nomad.autopilot.healthy", state.Healthy ? 1 : 0));
         }
 
-        IEnumerable<double> contacts = (state?.Servers ?? [])
-            .Where(server => server.Server.Id != status.Self && server.Stats.LastContact >= Duration.Zero)
-            .Select(static server => server.Stats.LastContact.Nanos / 1e6);
-        ulong replayed = Math.Min(status.Applied.Value, agent.RecoveredThrough.Value);
-        return new Figures(gauges, status.Applied.Value - replayed, [.. contacts]);
+        return new Figures(gauges, agent.Figures);
     }
 }

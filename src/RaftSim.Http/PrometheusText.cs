@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Prometheus;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Http;
 
@@ -26,7 +28,6 @@ internal sealed class PrometheusText : IDisposable
     private readonly MetricFactory _metrics;
     private readonly List<Gauge> _shown = [];
     private readonly ConcurrentDictionary<string, string> _typeLines = new(StringComparer.Ordinal);
-    private readonly Summary _contacts;
     private readonly IDisposable _counts;
     private readonly IDisposable _gauges;
 
@@ -35,14 +36,6 @@ internal sealed class PrometheusText : IDisposable
     {
         _metrics = Metrics.WithCustomRegistry(_registry);
         NoteCounter(NameOf(Figures.AppliedName));
-        _contacts = _metrics.CreateSummary(
-            NameOf(Figures.ContactsName),
-            "Time since the last contact with the other servers, in milliseconds.",
-            new SummaryConfiguration
-            {
-                Objectives = [new(0.5, 0.05), new(0.9, 0.01), new(0.99, 0.001)],
-                MaxAge = TimeSpan.FromSeconds(30),
-            });
         DotNetStats.Register(_registry);
         _counts = Listen(_countsLast, static instrument => !instrument.IsObservable);
         _gauges = Listen(_gaugesLast, static instrument => instrument.IsObservable);
@@ -62,20 +55,16 @@ internal sealed class PrometheusText : IDisposable
                 Show(name, name, value);
             }
 
-            if (figures.Applied is { } applied)
+            if (figures.Leader is { } leader)
             {
-                Show(Figures.AppliedName, "Entries applied since the start, without those replayed from the disk.", applied);
-            }
-
-            foreach (double contact in figures.Contacts)
-            {
-                _contacts.Observe(contact);
+                Show(Figures.AppliedName, "Entries that this server has committed as the leader.", leader.Entries);
             }
 
             MemoryStream text = new();
             await using (text.ConfigureAwait(false))
             {
                 await _registry.CollectAndExportAsTextAsync(text, cancellation).ConfigureAwait(false);
+                text.Write(Encoding.UTF8.GetBytes(figures.Leader is { } measured ? ContactSummary(measured) : ""));
                 return new Answer(StatusCodes.Status200OK, ContentType, Corrected(text));
             }
         }
@@ -91,6 +80,23 @@ internal sealed class PrometheusText : IDisposable
         _counts.Dispose();
         _gauges.Dispose();
         _writing.Dispose();
+    }
+
+    // The library's summary would only see the values at each scrape.
+    private static string ContactSummary(LeaderFigures figures)
+    {
+        string name = NameOf(Figures.ContactsName);
+        long[] sorted = [.. figures.RecentContacts.Order()];
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"# HELP {name} Time since the leader's last contact with each voter, in milliseconds.\n# TYPE {name} summary\n"
+                + $"{name}_sum {figures.ContactSum}\n{name}_count {figures.ContactCount}\n"
+                + $"{Quantile(0.5)}{Quantile(0.9)}{Quantile(0.99)}");
+
+        string Quantile(double rank) =>
+            string.Create(CultureInfo.InvariantCulture, $"{name}{{quantile=\"{rank}\"}} {ValueAt(rank)}\n");
+
+        double ValueAt(double rank) => sorted is [] ? double.NaN : sorted[(int)Math.Ceiling(rank * sorted.Length) - 1];
     }
 
     private IDisposable Listen(TimeSpan last, Func<Instrument, bool> isMeant) => MeterAdapter.StartListening(new()

@@ -1,22 +1,21 @@
 using System.Globalization;
+using RaftSim.Server;
 
 namespace RaftSim.Http.Nomad;
 
 /// <summary>Writes the body of <c>GET /v1/metrics</c>. Source: Nomad HTTP API, "Metrics".</summary>
 internal static class MetricsBody
 {
-    // The interval over which Nomad aggregates its metrics.
-    private const double IntervalSeconds = 10;
-
     /// <summary>Returns the body with the current metrics.</summary>
     public static byte[] Encode(Figures figures, bool pretty) => NomadJson.Reply(pretty, json =>
     {
         json.BeginObject();
         json.Name("Counters");
         json.BeginArray();
-        if (figures.Applied is { } applied)
+        if (figures.Leader is { RecentEntries: > 0 and long entries })
         {
-            WriteSample(json, Figures.AppliedName, [applied]);
+            // Each entry increments the counter by one.
+            WriteSample(json, Figures.AppliedName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
         }
 
         json.EndArray();
@@ -37,9 +36,9 @@ internal static class MetricsBody
         json.EndArray();
         json.Name("Samples");
         json.BeginArray();
-        if (figures.Contacts.Count > 0)
+        if (figures.Leader is { RecentContacts: [_, ..] contacts })
         {
-            WriteSample(json, Figures.ContactsName, figures.Contacts);
+            WriteSample(json, Figures.ContactsName, Aggregate.Of(contacts));
         }
 
         json.EndArray();
@@ -48,20 +47,19 @@ internal static class MetricsBody
         json.EndObject();
     });
 
-    private static void WriteSample(NomadJson json, string name, IReadOnlyList<double> values)
+    private static void WriteSample(NomadJson json, string name, Aggregate values)
     {
-        double mean = values.Average();
         json.Element();
         json.BeginObject();
         json.Number("Count", values.Count);
         WriteLabels(json);
-        json.Real("Max", values.Max());
-        json.Real("Mean", mean);
-        json.Real("Min", values.Min());
+        json.Real("Max", values.Max);
+        json.Real("Mean", values.Sum / values.Count);
+        json.Real("Min", values.Min);
         json.Text("Name", name);
-        json.Real("Rate", values.Sum() / IntervalSeconds);
-        json.Real("Stddev", Math.Sqrt(values.Average(value => (value - mean) * (value - mean))));
-        json.Real("Sum", values.Sum());
+        json.Real("Rate", values.Sum / LeaderFigures.IntervalSeconds);
+        json.Real("Stddev", values.Deviation);
+        json.Real("Sum", values.Sum);
         json.EndObject();
     }
 
@@ -70,5 +68,17 @@ internal static class MetricsBody
         json.Name("Labels");
         json.BeginObject();
         json.EndObject();
+    }
+
+    // The standard deviation is that of a sample, as in Nomad.
+    private sealed record Aggregate(long Count, double Sum, double Min, double Max, double Deviation)
+    {
+        public static Aggregate Of(IReadOnlyList<long> values)
+        {
+            double mean = values.Average();
+            double squares = values.Sum(value => (value - mean) * (value - mean));
+            return new(
+                values.Count, values.Sum(), values.Min(), values.Max(), Math.Sqrt(squares / Math.Max(1, values.Count - 1)));
+        }
     }
 }

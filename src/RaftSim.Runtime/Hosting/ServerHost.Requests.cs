@@ -50,7 +50,11 @@ public sealed partial class ServerHost
         string engine = _options.Engine?.Name ?? "builtin";
         bool hasOwnRules = _stateMachine is { HasOwnAccessRules: true };
         return reply is AgentReply agent
-            ? agent with { Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasOwnRules) }
+            ? agent with
+            {
+                Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasOwnRules),
+                Figures = _metrics.Leader.Read(_clock.Now),
+            }
             : reply;
     }
 

@@ -75,6 +75,9 @@ public sealed partial class ServerMetrics : IDisposable
         _autopilotGauges = ObserveAutopilot();
     }
 
+    /// <summary>The figures that have Nomad's names.</summary>
+    internal LeaderTelemetry Leader { get; } = new();
+
     /// <summary>Ends the measurements.</summary>
     public void Dispose()
     {
@@ -165,6 +168,7 @@ public sealed partial class ServerMetrics : IDisposable
         if (_commits.Note(raft, status, startedAt))
         {
             node.Commits.Begin(startedAt);
+            Leader.BeginTerm(startedAt);
         }
 
         MonoTime? endedAt = null;
@@ -173,11 +177,14 @@ public sealed partial class ServerMetrics : IDisposable
             MonoTime now = endedAt ??= _parts.Now();
             (long count, MonoTime takenAt) = _commits.TakeCommitted(status.Commit);
             node.Commits.Add(count, now - takenAt, now);
+            Leader.AddCommitted(count);
             for (long i = 0; i < count && _commitSeconds.Enabled; i++)
             {
                 _commitSeconds.Record((now - takenAt).Nanos / 1e9, _server);
             }
         }
+
+        Leader.Sample(raft, status, startedAt);
     }
 
     internal void EndRound(long? startedAt)

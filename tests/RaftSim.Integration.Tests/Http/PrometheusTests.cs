@@ -36,6 +36,29 @@ public sealed class PrometheusTests
         Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_last_contact_grows_while_a_voter_is_silent_and_only_the_leader_counts_entries(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(
+            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: Quick.KeepDeadServers, engine: engine);
+        await Quick.AddAsync(cluster.Servers[0], times: 20);
+        await using ApiServer first = await ApiServer.StartAsync(cluster.Servers[0]);
+        await using ApiServer second = await ApiServer.StartAsync(cluster.Servers[1]);
+        await using ApiServer third = await ApiServer.StartAsync(cluster.Servers[2]);
+        Assert.InRange(await AppliedAsync(first) + await AppliedAsync(second) + await AppliedAsync(third) ?? 0, 15, 39);
+
+        await cluster.Servers[2].KillAsync().WaitAsync(Quick.SafetyNet);
+
+        await Quick.UntilAsync(
+            cluster, async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500
+            ? cluster
+            : null);
+
+        static Task<double?> LastContactAsync(ApiServer api) =>
+            ValueAsync(api, "nomad_raft_leader_lastContact{quantile=\"0.99\"}");
+    }
+
     [Fact]
     public async Task Counters_are_declared_as_counters()
     {
@@ -64,8 +87,11 @@ public sealed class PrometheusTests
             """raftsim_escaped{server="a\"b\\c\nd\\u000d\\u001b[2J"} 1""", (await api.SendAsync("GET", Path)).Text.Split('\n'));
     }
 
-    private static async Task<double?> AppliedAsync(ApiServer api) => (await api.SendAsync("GET", Path)).Text.Split('\n')
-        .Where(line => line.StartsWith("nomad_raft_apply ", StringComparison.Ordinal))
+    private static Task<double?> AppliedAsync(ApiServer api) => ValueAsync(api, "nomad_raft_apply");
+
+    private static async Task<double?> ValueAsync(ApiServer api, string name) =>
+        (await api.SendAsync("GET", Path)).Text.Split('\n')
+        .Where(line => line.StartsWith(name + " ", StringComparison.Ordinal))
         .Select(double? (line) => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture))
         .SingleOrDefault();
 }

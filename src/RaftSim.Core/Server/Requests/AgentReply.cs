@@ -36,6 +36,22 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 
     /// <summary>The server's settings and the name of its engine, which its host adds.</summary>
     internal AgentSetup? Setup { get; init; }
+
+    /// <summary>What the server has measured as a leader, which its host adds.</summary>
+    internal LeaderFigures? Figures { get; init; }
+}
+
+/// <summary>What a server has measured as a leader, since its start and in the last interval.</summary>
+/// <param name="Entries">The entries that it has committed.</param>
+/// <param name="RecentEntries">Those of the last interval.</param>
+/// <param name="RecentContacts">The last interval's samples of the time since a voter has responded, in milliseconds.</param>
+/// <param name="ContactCount">The number of all such samples.</param>
+/// <param name="ContactSum">Their sum.</param>
+internal sealed record LeaderFigures(
+    long Entries, long RecentEntries, IReadOnlyList<long> RecentContacts, long ContactCount, long ContactSum)
+{
+    /// <summary>The interval over which Nomad aggregates its metrics.</summary>
+    public const int IntervalSeconds = 10;
 }
 
 /// <summary>How a server was started.</summary>

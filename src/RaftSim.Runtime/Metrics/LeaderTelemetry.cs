@@ -1,0 +1,76 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Collects the counter and the samples that Nomad's leader reports: the entries that it commits, and its last contact with each
+/// voter. Only a round may record, and any thread may read.
+/// </summary>
+internal sealed class LeaderTelemetry
+{
+    // The leader lease timeout of hashicorp/raft, at which it takes these samples.
+    private static readonly Duration _samplingInterval = Duration.Milliseconds(500);
+
+    private readonly Lock _gate = new();
+    private readonly Queue<(MonoTime At, long Entries, long[] Contacts)> _recent = new();
+    private MonoTime _leadsSince;
+    private MonoTime _sampleAt;
+    private long _entries;
+    private long _sampledEntries;
+    private (long Count, long Sum) _contacts;
+
+    /// <summary>Records that this server has become the leader.</summary>
+    public void BeginTerm(MonoTime now) => _leadsSince = _sampleAt = now;
+
+    /// <summary>Counts entries that this server has committed as the leader.</summary>
+    public void AddCommitted(long entries) => Interlocked.Add(ref _entries, entries);
+
+    /// <summary>Takes the next samples if they are due. A voter that has not responded counts from the election.</summary>
+    public void Sample(IConsensus raft, in RaftStatus status, MonoTime now)
+    {
+        bool leads = status.Role == RaftRole.Leader;
+        if (now < _sampleAt || (!leads && _entries == _sampledEntries))
+        {
+            return;
+        }
+
+        IReadOnlyList<ProgressStatus> followers = raft.GetProgress();
+        ServerId self = status.Self;
+        long[] contacts =
+        [
+            .. status.Configuration.Servers.ToArray()
+                .Where(server => leads && server.Suffrage == Suffrage.Voter && server.Id != self)
+                .Select(server => followers.FirstOrDefault(one => one.Server == server.Id).LastContact ?? _leadsSince)
+                .Select(heard => Math.Max(0, (now - heard).Nanos / 1_000_000)),
+        ];
+        lock (_gate)
+        {
+            _recent.Enqueue((now, _entries - _sampledEntries, contacts));
+            _contacts = (_contacts.Count + contacts.Length, _contacts.Sum + contacts.Sum());
+            (_sampledEntries, _sampleAt) = (_entries, now + _samplingInterval);
+            Expire(now);
+        }
+    }
+
+    /// <summary>Returns the totals, and the figures of the last interval.</summary>
+    public LeaderFigures Read(MonoTime now)
+    {
+        lock (_gate)
+        {
+            Expire(now);
+            long entries = Interlocked.Read(ref _entries);
+            return new(
+                entries, entries - _sampledEntries + _recent.Sum(static one => one.Entries),
+                [.. _recent.SelectMany(static one => one.Contacts)], _contacts.Count, _contacts.Sum);
+        }
+    }
+
+    private void Expire(MonoTime now)
+    {
+        while (_recent.TryPeek(out var oldest) && now - oldest.At >= Duration.Seconds(LeaderFigures.IntervalSeconds))
+        {
+            _recent.Dequeue();
+        }
+    }
+}
