@@ -1,0 +1,165 @@
+"""Plays the procedures on one engine. Server N has a loopback address of its own in place of 10.0.0.N. See run."""
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+PROGRAM, PAGE, ENGINE, NETWORK = sys.argv[1:]
+MANUAL = " ".join(Path(PAGE).read_text().split())
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
+running = {}
+hosts = {}
+written = []
+
+
+def peers(*servers):
+    return "--peers " + ",".join(f"s{server}={hosts.get(server, NETWORK + str(server))}:4647" for server in servers)
+
+
+def join():
+    return f"--join {hosts[min(running)]}:4647"
+
+
+def start(server, options):
+    host = hosts.setdefault(server, f"{NETWORK}{server}")
+    line = f"server --engine {ENGINE} --name s{server} --data-dir s{server} --http {host}:4646 --rpc {host}:4647 {options}"
+    with open(f"s{server}.log", "ab") as log:
+        running[server] = subprocess.Popen(["dotnet", PROGRAM, *line.split()], env=ENVIRONMENT, stdout=log, stderr=log)
+
+
+def stop(*servers, wipes=False, how=signal.SIGTERM):
+    for server in servers:
+        running[server].send_signal(how)
+    for server in servers:
+        running.pop(server).wait()
+        if wipes:
+            shutil.rmtree(f"s{server}")
+
+
+def shell(line):
+    words = shlex.split(line)
+    asked = {"NOMAD_ADDR": f"http://{hosts[min(running)]}:4646"} if running else {}
+    done = subprocess.run(
+        ["dotnet", PROGRAM, *words[1:]] if words[0] == "raftsim" else words, env=ENVIRONMENT | asked, timeout=300,
+        capture_output=True, text=True, check=False)
+    assert done.returncode == 0, f"{ENGINE}: {line}: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def do(line, server=None):
+    """Runs a command that the manual must have. Its server 4, or pod 2, stands for the given one."""
+    assert line in MANUAL, f"the manual lacks: {line}"
+    line = line.removeprefix("kubectl exec raftsim-0 -- ").replace("/var/lib/raftsim", "s1").replace("10.0.0.1", hosts[1])
+    line = re.sub(r"10\.0\.0\.4|raftsim-2\.raftsim-peers", hosts.get(server, ""), line)
+    shell(re.sub(r"\b(s[24]|raftsim-2)\b", f"s{server}", line))
+
+
+def ready(server):
+    do("curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://10.0.0.4:4646/ready", server)
+
+
+def check(what):
+    """Requires that exactly the running servers vote, and that all writes are there. It waits for nothing."""
+    configuration = json.loads(shell(f"curl --silent --fail http://{hosts[min(running)]}:4646/v1/operator/raft/configuration"))
+    voters = sorted(server["Address"] for server in configuration["Servers"] if server["Voter"])
+    assert voters == sorted(f"{hosts[server]}:4647" for server in running), f"{ENGINE}: {what}: the voters are {voters}"
+    written.append(f"step/{len(written):02}")
+    shell(f"raftsim var put {written[-1]} k=v")
+    assert shell("raftsim var list -out terse step/").split() == written, f"{ENGINE}: {what}: a write is lost"
+    print(f"{ENGINE}: {what}", flush=True)
+
+
+def grow_and_shrink():
+    start(4, join())
+    ready(4)
+    start(5, "--join none")
+    shell(f"curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://{hosts[5]}:4646/v1/regions")
+    do("raftsim server join 10.0.0.4:4647", 5)
+    ready(5)
+    check("two servers are added")
+    do("raftsim operator raft transfer-leadership s2", 5)
+    do("raftsim server leave -address http://10.0.0.4:4646", 5)
+    running.pop(5).wait()
+    stop(4, how=signal.SIGKILL)
+    do("raftsim server force-leave s4", 4)
+    check("the leader leaves, and a failed server is removed")
+    start(4, join())
+    ready(4)
+    check("a removed server returns")
+    do("raftsim server leave -address http://10.0.0.4:4646", 4)
+    running.pop(4).wait()
+
+
+def replace_and_move():
+    for server in (1, 2, 3):
+        stop(server, wipes=True)
+        start(server, join())
+        ready(server)
+    check("all disks are replaced")
+    for server in (1, 2, 3):
+        stop(server)
+        hosts[server] = f"{NETWORK}{server + 10}"
+        start(server, peers(1, 2, 3))
+        ready(server)
+    check("all servers move in turn")
+    stop(1, 2, 3)
+    hosts.update({server: f"{NETWORK}{server + 20}" for server in (1, 2, 3)})
+    for server in (1, 2, 3):
+        start(server, peers(1, 2, 3))
+    for server in (1, 2, 3):
+        ready(server)
+    check("all servers move at once")
+
+
+def recover():
+    stop(1, 2, 3, how=signal.SIGKILL)
+    shutil.rmtree("s2")
+    shutil.rmtree("s3")
+    line = "raftsim storage recover --data-dir /var/lib/raftsim --peers s1=10.0.0.1:4647"
+    assert line in MANUAL
+    shell(f"raftsim storage recover --data-dir s1 {peers(1)} --yes")
+    start(1, peers(1))
+    ready(1)
+    for server in (2, 3):
+        start(server, join())
+        ready(server)
+    check("a lost majority is recovered")
+
+
+def shrink_pods():
+    """The kubelet restarts a server that has left. The scaling comes when it is back, or at once."""
+    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=1 -server-stabilization-time=1h")
+    for pod, is_back in ((3, False), (2, True)):
+        do("kubectl exec raftsim-0 -- raftsim server leave -address http://raftsim-2.raftsim-peers:4646", pod)
+        running.pop(pod).wait()
+        start(pod, f"{peers(1, 2, 3)} {join()}")
+        end = time.monotonic() + 120
+        while is_back and f"{hosts[pod]}:4647" not in shell("raftsim operator raft list-peers"):
+            assert time.monotonic() < end, "it never returned"
+        stop(pod, wipes=True)
+        do("kubectl exec raftsim-0 -- raftsim server force-leave raftsim-2", pod)
+    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -server-stabilization-time=10s")
+    check("three pods shrink to one")
+    assert shell("raftsim operator raft list-peers").count(":4647") == 1
+
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+try:
+    for founder in (1, 2, 3):
+        start(founder, f"{peers(1, 2, 3)} --min-quorum 3")
+    for founder in (1, 2, 3):
+        ready(founder)
+    check("the cluster forms")
+    grow_and_shrink()
+    replace_and_move()
+    recover()
+    shrink_pods()
+finally:
+    for left in running.values():
+        left.kill()
