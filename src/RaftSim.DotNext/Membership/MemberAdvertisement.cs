@@ -2,8 +2,8 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-// DotNext learns of a new member only from a leader, and refuses its requests for votes until then. If that member has the longest
-// log, no server could be elected. So servers without a leader advertise their members.
+// DotNext learns of a new member only from a leader, and refuses its requests for votes until then. If that member has the
+// longest log, no server could be elected. So servers without a leader advertise their members.
 //
 // What could break, and why it does not:
 // 1. Two majorities. Newer members are used only if their entry is committed, so every majority of them has a server with that
@@ -15,12 +15,15 @@ namespace RaftSim.DotNext;
 
 /// <summary>The members that a server without a leader sends to the others.</summary>
 /// <param name="List">The encoded <see cref="MemberList"/>.</param>
-/// <param name="Version">The index of its entry; <see cref="MemberFile.Provisional"/> unless that is known to be committed.</param>
+/// <param name="Version">
+/// The index of its entry; <see cref="MemberFile.Provisional"/> unless that is known to be committed.
+/// </param>
 /// <param name="LastTerm">The term of the sender's last entry. Earlier releases send 0.</param>
 internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Version, long LastTerm)
 {
     /// <summary>Returns what a node advertises; <see langword="null"/> until the log has changed its first members.</summary>
-    public static MemberAdvertisement? Of(DotNextNode node) => node.Members.Current is (var list, > MemberFile.First and var version)
+    public static MemberAdvertisement? Of(DotNextNode node) =>
+        node.Members.Current is (var list, > MemberFile.First and var version)
         ? new(list.Bytes, version <= node.Log.LastCommittedEntryIndex ? version : MemberFile.Provisional, node.Log.LastTerm)
         : null;
 

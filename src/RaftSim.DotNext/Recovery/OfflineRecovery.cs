@@ -14,10 +14,10 @@ namespace RaftSim.DotNext;
 // 1. An index and a term identify two entries. The term is far above all that elections have used, and is durable before the
 //    first entry. A second attempt takes another term.
 // 2. A survivor without this log is elected. The others only vote by the new members until this server has replicated them
-//    (MemberAdvertisement). A server of release 0.3.0 adopts committed members at once, so the list is committed here only for one
-//    or two survivors, where every majority includes this server.
-// 3. No survivor is elected. A server reaches others only by its committed configuration. With two survivors the entries are always
-//    committed. With more, the recovery is refused if it would need that.
+//    (MemberAdvertisement). A server of release 0.3.0 adopts committed members at once, so the list is committed here only for
+//    one or two survivors, where every majority includes this server.
+// 3. No survivor is elected. A server reaches others only by its committed configuration. With two survivors the entries are
+//    always committed. With more, the recovery is refused if it would need that.
 // 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the log.
 //    The stored version may be beyond the log, because lists also arrive outside it. Empty entries then fill the gap.
 // 5. An interruption leaves members that the log does not explain. The order is term, member list, configuration, commit index,
