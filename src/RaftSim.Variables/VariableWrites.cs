@@ -158,9 +158,17 @@ internal static class VariableWrites
         }
 
         acquire = acquire with { Items = current?.Items ?? new Dictionary<string, string>(StringComparer.Ordinal) };
-        return current?.Lock is { } held && !string.Equals(held.Terms.Id, acquire.Terms.Id, StringComparison.Ordinal)
-            ? (new(Outcome.Locked), LogIndex.Zero)
-            : await ProposeAsync(call, acquire).ConfigureAwait(false);
+        try
+        {
+            return current?.Lock is { } held && !string.Equals(held.Terms.Id, acquire.Terms.Id, StringComparison.Ordinal)
+                ? (new(Outcome.Locked), LogIndex.Zero)
+                : await ProposeAsync(call, acquire).ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException e) when (current?.Lock is not null)
+        {
+            // The second command's error may say that nothing was done, and the caller would not release the lock.
+            throw new BadHttpRequestException("outcome unknown: the lock may have been taken", e.StatusCode, e);
+        }
     }
 
     // Every other namespace is empty, and stays so.

@@ -50,8 +50,9 @@ internal sealed class ServerPool : IDisposable
         {
             (ApiLink link, long sentAt) = (_current, Options.Time.GetTimestamp());
 
-            // The addresses that have had no attempt share the remaining time, so that one that hangs does not use it up.
-            TimeSpan limit = Retries.Shorter(retries.Attempt, new(TimeLeft().Ticks / Math.Max(1, Count + 1 - attempts)));
+            // A slow server gets the whole timeout. If it hangs, the grace period is left for the next address.
+            TimeSpan limit = Retries.Shorter(retries.Attempt, TimeLeft());
+            limit = retries.Total > TimeSpan.Zero && attempts < Count ? Retries.Shorter(limit, retries.Total) : limit;
             ApiReply reply =
                 await link.ExchangeAsync(method, path, body, limit, cancellation, retries.Class).ConfigureAwait(false);
             NoteAnswer(reply);

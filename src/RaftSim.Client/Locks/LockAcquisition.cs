@@ -12,16 +12,25 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
     /// <summary>Takes the lock. Returns <see langword="null"/> if another caller has it for the whole time.</summary>
     public async Task<VariableLock?> RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        (Task turn, Action leave) = queues.Join($"{options.Namespace} {path}");
+        (Task turn, Task contended, Action reportContended, Action leave) = queues.Join($"{options.Namespace} {path}");
         VariableLock? held = null;
         try
         {
-            Task waited = turn.WaitAsync(timeout == TimeSpan.MaxValue ? Timeout.InfiniteTimeSpan : timeout, _time, cancellation);
-            await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellation.ThrowIfCancellationRequested();
-            return held = turn.IsCompleted && await AcquireAsync(timeout, cancellation).ConfigureAwait(false) is { } claim
-                ? new(claim, leave, options.IsLossLogged ? client.Servers.Options.Log : null)
-                : null;
+            // Another caller in the queue does not show that the lock is taken: it may be waiting for an unavailable cluster.
+            TimeSpan grace = timeout > TimeSpan.Zero ? Retries.GraceAfter(timeout) : client.Servers.Usual.Deadline;
+            if (!await EndsWithinAsync(turn, timeout, cancellation).ConfigureAwait(false)
+                && !await EndsWithinAsync(Task.WhenAny(turn, contended), grace, cancellation).ConfigureAwait(false))
+            {
+                throw new ClusterException(ClusterErrorKind.Unavailable, $"no server has said whether \"{path}\" is locked");
+            }
+
+            if (turn.IsCompleted && await AcquireAsync(timeout, reportContended, cancellation).ConfigureAwait(false) is { } claim)
+            {
+                reportContended();
+                held = new(claim, leave, options.IsLossLogged ? client.Servers.Options.Log : null);
+            }
+
+            return held;
         }
         finally
         {
@@ -32,7 +41,16 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         }
     }
 
-    private async Task<LockClaim?> AcquireAsync(TimeSpan timeout, CancellationToken cancellation)
+    private async Task<bool> EndsWithinAsync(Task task, TimeSpan limit, CancellationToken cancellation)
+    {
+        Task waited =
+            task.WaitAsync(limit.TotalMilliseconds < uint.MaxValue - 1 ? limit : Timeout.InfiniteTimeSpan, _time, cancellation);
+        await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        return task.IsCompleted;
+    }
+
+    private async Task<LockClaim?> AcquireAsync(TimeSpan timeout, Action reportContended, CancellationToken cancellation)
     {
         ApiReply? seen = null;
         while (true)
@@ -60,6 +78,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
             if (reply is null || LockClaim.IsLoss(reply))
             {
+                reportContended();
                 Interlocked.Exchange(ref _taken, null)?.Invoke();
                 if (Elapsed >= timeout)
                 {

@@ -61,9 +61,9 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         bool isHeld = false;
         try
         {
-            // lock-acquire replaces the items. RaftSim keeps them on request, and Nomad gets those that were read.
-            ApiReply reply = await TakeAsync(options.Items ?? stored?.Items, options.Items is null, retries, cancellation)
-                .ConfigureAwait(false);
+            ApiReply reply = options.Items is { } items
+                ? await TakeAsync(items, keepsItems: false, retries, cancellation).ConfigureAwait(false)
+                : await TakeKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
             reply = reply.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : reply;
@@ -144,6 +144,34 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         if (isLive && reply is { Status: not 200 } and ({ IsPassing: true } or { IsInDoubt: false }) && !IsLoss(reply))
         {
             client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {reply.Problem}");
+        }
+    }
+
+    // lock-acquire replaces the items. RaftSim keeps them on request, and Nomad gets those that were read. They are read again
+    // before each retry, which would otherwise undo the writes of a whole outage.
+    private async Task<ApiReply> TakeKeepingItemsAsync(VarData? stored, Retries retries, CancellationToken cancellation)
+    {
+        long start = _time.GetTimestamp();
+        for (long attempts = 1; ; attempts++)
+        {
+            ApiReply reply =
+                await TakeAsync(stored?.Items, keepsItems: true, retries with { Count = 0 }, cancellation).ConfigureAwait(false);
+            TimeSpan left = retries.Total - _time.GetElapsedTime(start);
+            if (!reply.IsPassing || attempts > retries.Count || Retries.Shorter(left, Left(1)) <= TimeSpan.Zero)
+            {
+                return reply;
+            }
+
+            await client.Servers.PauseAsync(cancellation).ConfigureAwait(false);
+            ApiReply read = await client
+                .SendAsync(HttpMethod.Get, path, "", null, retries with { Total = left, Cutoff = Left(1) }, cancellation)
+                .ConfigureAwait(false);
+            if (read.Status is not (200 or 403 or 404))
+            {
+                return reply;
+            }
+
+            stored = read.Status is 403 ? null : VarClient.Found(read);
         }
     }
 

@@ -7,6 +7,9 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
 {
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _released = new();
+
+    // A write is a lock-acquire. After the release, it would take the lock again.
+    private readonly SemaphoreSlim _writing = new(1);
     private readonly Lazy<Task> _release;
     private readonly Action _leaveQueue;
 
@@ -52,9 +55,18 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     public async Task<Variable> PutAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(items);
-        return IsHeld
-            ? Variable.Of(await Claim.WriteAsync(items, cancellationToken).ConfigureAwait(false))
-            : throw new ClusterException(ClusterErrorKind.Conflict, LossReason ?? $"the lock of \"{Path}\" is no longer held");
+        await _writing.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return IsHeld
+                ? Variable.Of(await Claim.WriteAsync(items, cancellationToken).ConfigureAwait(false))
+                : throw new ClusterException(
+                    ClusterErrorKind.Conflict, LossReason ?? $"the lock of \"{Path}\" is no longer held");
+        }
+        finally
+        {
+            _writing.Release();
+        }
     }
 
     /// <summary>Releases the lock. If no server answers, the lock expires instead.</summary>
@@ -83,12 +95,14 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     private async Task ReleaseAsync()
     {
         _ = _released.CancelAsync();
+        await _writing.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {
             await Claim.ReleaseAsync().ConfigureAwait(false);
         }
         finally
         {
+            _writing.Release();
             _leaveQueue();
         }
     }

@@ -43,10 +43,11 @@ public sealed class ClientConnectionTests
     }
 
     [Theory]
-    [InlineData(false, 2, 3)]
-    [InlineData(true, 1, 2)]
-    [InlineData(false, 20, 30)]
-    public Task A_call_to_hanging_servers_ends_near_its_timeout(bool locks, int seconds, int limit) => Quick.OnThreadAsync(() =>
+    [InlineData(false, 2, 3, "ab")]
+    [InlineData(true, 1, 2, "ab")]
+    [InlineData(false, 20, 30, "abc")]
+    public Task A_call_to_hanging_servers_ends_near_its_timeout(bool locks, int seconds, int limit, string asked) =>
+        Quick.OnThreadAsync(() =>
     {
         FakeTimeProvider time = new();
         HangingHandler servers = new();
@@ -63,8 +64,26 @@ public sealed class ClientConnectionTests
         }
 
         Assert.Equal(ClusterErrorKind.Unavailable, Assert.IsType<ClusterException>(call.Exception?.InnerException).Kind);
-        Assert.Equal(["a", "b", "c"], servers.Hosts);
+        Assert.Equal(asked, string.Concat(servers.Hosts));
         return call;
+    });
+
+    [Fact]
+    public Task A_caller_in_the_queue_of_a_lock_learns_that_the_cluster_is_unavailable() => Quick.OnThreadAsync(() =>
+    {
+        FakeTimeProvider time = new();
+        using ClusterClient client = new(new ClusterClientOptions { Time = time, Handler = static () => new HangingHandler() });
+        Task first = client.TryLockAsync("a", TimeSpan.FromHours(1));
+        Task second = client.TryLockAsync("a", TimeSpan.FromSeconds(1));
+
+        for (int step = 0; step < 1_000_000 && !second.IsCompleted; step++)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        Assert.False(first.IsCompleted);
+        Assert.Equal(ClusterErrorKind.Unavailable, Assert.IsType<ClusterException>(second.Exception?.InnerException).Kind);
+        return second;
     });
 
     [Fact]

@@ -55,7 +55,7 @@ public sealed class ClientRetryTests
     public async Task A_standby_outlasts_an_outage()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            Missing, "409 {}", NoLeader, "500 <html>", Missing, NoLeader, Done, """200 {"ModifyIndex":7}""", Done);
+            Missing, "409 {}", NoLeader, "500 <html>", Missing, NoLeader, Missing, Done, """200 {"ModifyIndex":7}""", Done);
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, RetryTime = default });
 
         await using VariableLock held = await client.LockAsync("a", new() { Ttl = TimeSpan.FromHours(1) });

@@ -91,12 +91,24 @@ public sealed class VarLockTests : IDisposable
     public async Task A_repeated_request_has_the_same_id()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            "404 variable not found", "500 outcome unknown", "200 {}", "200 {}", "200 {}");
+            "404 variable not found", "500 outcome unknown", "404 variable not found", "200 {}", "200 {}", "200 {}");
 
         await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
-        Assert.Equal(server.Requests[1], server.Requests[2]);
+        Assert.Equal(server.Requests[1], server.Requests[3]);
         Assert.True(Is(server.Requests[^1], "release"));
+    }
+
+    [Fact]
+    public async Task A_retry_carries_the_items_that_were_written_meanwhile()
+    {
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            """200 {"Items":{"k":"old"}}""", "500 No cluster leader", """200 {"Items":{"k":"new"}}""", "200 {}", "200 {}",
+            "200 {}");
+
+        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
+
+        Assert.Matches("lock-acquire&keep-items .*\"k\":\"new\"", server.Requests[3]);
     }
 
     [Fact]
