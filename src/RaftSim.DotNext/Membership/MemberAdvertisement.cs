@@ -12,6 +12,7 @@ namespace RaftSim.DotNext;
 //    standby: it votes, and does not campaign before the log has brought members.
 // 3. Advertised members outlive a recovery. Their version is the index of an entry that the recovered log may not have, and would
 //    hide that log's lists. So members that are ahead of the log become provisional before the recovery's term is stored.
+// 4. A server that lacks a recovery brings the lost members back. Whoever has heard of the recovery ignores its advertisements.
 
 /// <summary>The members that a server without a leader sends to the others.</summary>
 /// <param name="List">The encoded <see cref="MemberList"/>.</param>
@@ -40,7 +41,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     /// <summary>Stores the members on a running node that does not lead, if they are newer than its own.</summary>
     public void ApplyTo(DotNextNode node)
     {
-        if (MemberList.TryDecode(List) is not { } advertised)
+        if (MemberList.TryDecode(List) is not { } advertised || SpansRecovery(LastTerm, node.NoteLastTerm(LastTerm)))
         {
             return;
         }

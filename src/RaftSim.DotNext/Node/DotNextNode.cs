@@ -19,6 +19,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     private TermAwareCluster? _cluster;
     private Task _starting = Task.CompletedTask;
     private long _heardAt = -1;
+    private long _highestLastTerm;
     private bool _isStarted;
 
     /// <summary>Opens the log, which hands out its committed entries. The rest waits for <see cref="Start"/>.</summary>
@@ -79,6 +80,9 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     /// <summary>The connections to the members.</summary>
     public StreamConnections Connections { get; }
+
+    /// <summary>Notes the last term of another log. Returns the highest one so far, this log's included.</summary>
+    public long NoteLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
 
     /// <summary>Ends when <see cref="Entries"/> has received all entries that were known to be committed at the start.</summary>
     public Task<bool> Replay { get; }
