@@ -58,6 +58,11 @@ public sealed class DotNextEngine : IRaftEngine
             EngineLog.IgnoredSetting(
                 logger, services.Name, nameof(options.TrailingBytes), "only TrailingEntries limits the log before a snapshot");
         }
+
+        if (options.SegmentBytes != _defaults.SegmentBytes)
+        {
+            EngineLog.IgnoredSetting(logger, services.Name, nameof(options.SegmentBytes), "its log has files of a fixed size");
+        }
     }
 }
 

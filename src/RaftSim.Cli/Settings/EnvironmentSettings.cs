@@ -44,11 +44,26 @@ internal static class EnvironmentSettings
         GivenSetting[] items =
             [.. spellings.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
                 .Select(static one => one.Given)];
+
+        // In .NET, a numbered variable replaces one item of a weaker source. Here it replaces the list, so a gap would lose
+        // items.
+        int[] numbers = [.. spellings.Select(static one => one.Item).OfType<int>().Order()];
+        if (numbers.Index().Where(static one => one.Index != one.Item).Select(one => items[one.Index])
+            .FirstOrDefault() is { } odd)
+        {
+            throw new UsageException(
+                $"{odd.Name}: the variables of a list must give all its items, numbered from 0 without gaps");
+        }
+
         GivenSetting[] all =
         [
             .. spellings.Where(static one => one.Item is null).Select(static one => one.Given)
                 .OrderBy(static given => !string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
-            .. items.Take(1).Select(first => first with { Text = string.Join(',', items.Select(static item => item.Text)) }),
+            .. items.Take(1).Select(first => first with
+            {
+                Text = string.Join(',', items.Select(static item => item.Text)),
+                IsNumbered = true,
+            }),
         ];
         foreach (GivenSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
         {

@@ -35,6 +35,7 @@ public sealed class SettingValues
         values._given.AddRange(given.Select(static option => new GivenSetting(option.Key, option.Key.Option, option.Value)));
         values._given.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
         values._given.AddRange(SettingsFile.Read(terminal, values.Warn));
+        values.WarnOfShortenedLists();
         return values;
     }
 
@@ -107,6 +108,18 @@ public sealed class SettingValues
 
     private string Describe(Setting setting) =>
         $"{SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option} \"{Text(setting)}\"";
+
+    private void WarnOfShortenedLists()
+    {
+        foreach (GivenSetting list in _given.Where(static given => given.IsNumbered))
+        {
+            if (_given.SkipWhile(given => given != list).FirstOrDefault(given => given.Setting == list.Setting
+                && given.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
+            {
+                Warn($"{longer.Name} is ignored, because {list.Name} replaces the whole list");
+            }
+        }
+    }
 
     private IEnumerable<GivenSetting> SourcesOf(Setting setting) =>
         _given.Where(given => string.Equals(given.Setting.Key, setting.Key, StringComparison.Ordinal));

@@ -40,7 +40,7 @@ internal static class SettingsFile
             WarnOfMisplaced(root, file, warn);
             return root[Setting.Section] is { Length: > 0 } text
                 ? throw new UsageException($"{file}: {Setting.Section} \"{text}\": must be an object with settings")
-                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file)).OfType<GivenSetting>()];
+                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file, warn)).OfType<GivenSetting>()];
         }
         catch (Exception e) when (e is not (UsageException or IOException or UnauthorizedAccessException))
         {
@@ -49,18 +49,23 @@ internal static class SettingsFile
     }
 
     // A null is not set.
-    private static GivenSetting? Read(IConfigurationSection key, string file)
+    private static GivenSetting? Read(IConfigurationSection key, string file, Action<string> warn)
     {
         Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(
             $"{file}: {key.Path} is not a setting; the settings are "
             + string.Join(", ", KnownSettings.All.Select(static known => known.Key).Distinct(StringComparer.Ordinal)));
         string name = $"{file}: {Setting.Section}:{setting.Key}";
         IConfigurationSection[] items = [.. key.GetChildren()];
+        if (setting.Value is Setting.List && Array.Exists(items, static item => !item.Key.All(char.IsAsciiDigit)))
+        {
+            warn($"{file}: the keys of {key.Path} are ignored, because it is a list");
+        }
+
         return items switch
         {
             [] => key.Value is null ? null : new(setting, name, key.Value),
             _ when setting.Value is not Setting.List => throw new UsageException($"{file}: {key.Path}: must be a single value"),
-            _ when Array.Exists(items, static item => item.GetChildren().Any() || !item.Key.All(char.IsAsciiDigit)) =>
+            _ when Array.Exists(items, static item => item.GetChildren().Any()) =>
                 throw new UsageException($"{file}: {key.Path}: must be a string, or an array of strings"),
             _ => new(setting, name, string.Join(',', items.Select(static item => item.Value))),
         };

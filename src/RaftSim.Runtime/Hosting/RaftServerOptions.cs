@@ -415,7 +415,7 @@ public sealed class RaftServerOptions
         Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
         WallClockOrigin = wallClockOrigin,
         LogMemoryBytes = LogMemoryBytes,
-        SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
+        SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 
     // A later server that has the same settings as the founders.

@@ -38,6 +38,7 @@ public sealed class EngineSettingsTests
     [InlineData(null)]
     [InlineData(nameof(RaftServerOptions.InflightAppendsMax))]
     [InlineData(nameof(RaftServerOptions.TrailingBytes))]
+    [InlineData(nameof(RaftServerOptions.SegmentBytes))]
     public async Task A_setting_without_effect_is_named_once(string? setting)
     {
         ListeningLogger logger = new();
@@ -51,6 +52,7 @@ public sealed class EngineSettingsTests
                 Quick.Defaults(Engines.DotNext)(options);
                 options.InflightAppendsMax += setting is nameof(options.InflightAppendsMax) ? 1 : 0;
                 options.TrailingBytes += setting is nameof(options.TrailingBytes) ? 1 : 0;
+                options.SegmentBytes += setting is nameof(options.SegmentBytes) ? 1 : 0;
             },
         });
         await using (cluster)

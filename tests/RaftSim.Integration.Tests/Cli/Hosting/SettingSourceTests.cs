@@ -75,11 +75,24 @@ public sealed class SettingSourceTests : IDisposable
         Write("appsettings.json", new { RaftSim = new { Peers = (string[])["a", "b", "c"] } });
         Assert.Equal("a,b,c", Read().TextOrNull(KnownSettings.Peers));
 
-        (_environment["RaftSim__Peers__10"], _environment["RaftSim__Peers__2"]) = ("e", "d");
+        _environment["RaftSim__Peers__1"] = "e";
+        Assert.StartsWith("RaftSim__Peers__1: ", Assert.Throws<UsageException>(Read).Message, StringComparison.Ordinal);
+
+        _environment["RaftSim__Peers__0"] = "d";
         Assert.Equal("d,e", Read().TextOrNull(KnownSettings.Peers));
+        Assert.Contains("RaftSim__Peers__0 replaces the whole list", $"{_warnings}", StringComparison.Ordinal);
 
         Give("option", KnownSettings.Peers, "f");
         Assert.Equal("f", Read().TextOrNull(KnownSettings.Peers));
+    }
+
+    [Fact]
+    public void An_object_gives_its_values_to_a_list()
+    {
+        Write("appsettings.json", new { RaftSim = new { Peers = new { s1 = "a", s2 = "b" } } });
+
+        Assert.Equal("a,b", Read().TextOrNull(KnownSettings.Peers));
+        Assert.Contains("the keys of RaftSim:Peers are ignored", $"{_warnings}", StringComparison.Ordinal);
     }
 
     [Theory]
