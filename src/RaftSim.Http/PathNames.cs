@@ -12,7 +12,7 @@ internal static class PathNames
         string name = path[(path.IndexOf(prefix, StringComparison.Ordinal) + prefix.Length)..];
         string withSlashes = WithSlashes(name);
         string target = request.Context.Features.Get<IHttpRequestFeature>()?.RawTarget?.Split('?')[0] ?? "";
-        if (withSlashes.Length == name.Length || !target.Contains("%25", StringComparison.Ordinal))
+        if (withSlashes.Length == name.Length || target.Length == 0)
         {
             return withSlashes;
         }

@@ -19,7 +19,7 @@ public sealed class PathDecodingTests
             ("app%2Fadmin%2fkey", true), ("%61pp/admin/key", true), ("/app%2Fadmin//key", true), ("x%25/../app/admin/key", true),
             ("app%252Fadmin%252Fkey", false), ("app%2Fadmin%252fkey", false), ("app%25%32%46admin/key", false),
             ("%2561pp/admin/key", false), ("/app%252Fadmin/key", false), ("/%2561pp/admin/key", false),
-            ("app%252Fadmin/x%2F/../key", false),
+            ("app%252Fadmin/x%2F/../key", false), ("app%%32%46admin%%32%46key", false), ("app%2%46admin/key", false),
         ];
 
         foreach ((string path, bool isFound) in cases)
