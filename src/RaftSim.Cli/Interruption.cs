@@ -14,6 +14,7 @@ public sealed class Interruption : IDisposable
     private readonly List<PosixSignalRegistration> _registrations = [];
     private TerminalWatch? _terminal;
     private Action? _reload;
+    private volatile bool _isCtrlC;
 
     /// <summary>Starts to catch the signals, unless this has been done before. The first signal cancels the token.</summary>
     public CancellationToken Catch()
@@ -54,8 +55,19 @@ public sealed class Interruption : IDisposable
         return interrupted;
     }
 
+    /// <summary>Ends the process by SIGINT if it has caught one. Only then does a shell abort its script or loop.</summary>
+    internal void RaiseAgain()
+    {
+        if (_isCtrlC && !OperatingSystem.IsWindows())
+        {
+            Signals.Reset(Signals.Interrupt);
+            Signals.Send(Environment.ProcessId, Signals.Interrupt);
+        }
+    }
+
     private void Interrupt(PosixSignalContext context)
     {
+        _isCtrlC |= context.Signal is PosixSignal.SIGINT;
         context.Cancel = !_source.IsCancellationRequested;
         _source.Cancel();
     }

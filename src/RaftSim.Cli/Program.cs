@@ -18,4 +18,12 @@ if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "member
 }
 
 using Interruption interruption = new();
-return await CommandLine.RunAsync(args, Terminal.OfProcess(interruption));
+int exitCode = await CommandLine.RunAsync(args, Terminal.OfProcess(interruption));
+
+// These commands have documented exit codes after Ctrl+C.
+if (exitCode != 0 && args is not ["server" or "cluster" or "what-if", ..])
+{
+    interruption.RaiseAgain();
+}
+
+return exitCode;
