@@ -54,7 +54,7 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
         // taken down is compared.
         bool isDown = run.Actions.Where(action => action.At <= at && action.Server.Equals(server, StringComparison.Ordinal))
             .LastOrDefault(static action => action.Verb is not ("wipe" or "remove")).Verb
-            is "kill" or "stop" or "pause" or "isolate" or "partition";
+            is "kill" or "crash" or "stop" or "pause" or "isolate" or "partition";
         bool counts = kind switch
         {
             StoryEventKind.NewLeader or StoryEventKind.Promoted or StoryEventKind.Admitted or StoryEventKind.Removed => true,

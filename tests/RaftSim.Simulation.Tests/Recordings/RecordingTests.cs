@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace RaftSim.Simulation.Tests.Recordings;
 
 /// <summary>What-if predicts what real clusters did: the recordings of tests/compat/WhatIf.</summary>
@@ -33,6 +35,22 @@ public sealed class RecordingTests
 
         Assert.Empty(all.SelectMany(static one => one.OutcomeMisses()));
         CheckTable("dotnext", all);
+    }
+
+    // These runs of Nomad end within 2 s of a promotion, where chance decides the outcome. So that is compared at 340 s.
+    [Fact]
+    [Extended]
+    public void A_recording_that_ends_during_a_change_agrees()
+    {
+        string whole = Golden.Read($"{Stored}/unsettled/silent-join-runbook.txt");
+        string settled = string.Join('\n', whole.Replace("for 365 s", "for 340 s", StringComparison.Ordinal).Split('\n')
+            .Where(static line => !(decimal.TryParse(line.TrimStart().Split(' ')[0], CultureInfo.InvariantCulture, out decimal at)
+                && at > 340)));
+
+        Assert.Empty(Comparison.Misses([Compare("settled", settled, 200)]));
+        Assert.All(
+            Comparison.Misses([new("whole", whole, 200)]),
+            static miss => Assert.StartsWith("outcome: ", miss, StringComparison.Ordinal));
     }
 
     // Each rule can fail: the wrong product, a missing setting or events in another order do not pass.

@@ -6,7 +6,9 @@ namespace RaftSim.Simulation.Tests.Stories;
 public sealed class GradeTests
 {
     [Theory]
-    [InlineData("leads s0;at 1s kill s1;at 5s restart s1", "Unharmed.")]
+    [InlineData(
+        "leads s0;at 1s kill s1;at 5s restart s1", "Recovers fully. At the lowest point: 2 working voters, failure tolerance 0.")]
+    [InlineData("at 1s heal", "Unharmed, with failure tolerance 1.")]
     [InlineData("servers 2;at 1s heal", "Unharmed, but still without failure tolerance.")]
     [InlineData("at 1s kill any 2;at 12s restart all", "Survives with an outage of up to 1")]
     [InlineData("at 1s kill follower", "Survives weakened: 2 working voters (was 3), failure tolerance 0 (was 1).")]

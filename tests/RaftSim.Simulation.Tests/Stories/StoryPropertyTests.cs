@@ -177,7 +177,7 @@ public sealed class StoryPropertyTests
     }
 
     private static Duration WaitOf(string verdict) =>
-        (Find(verdict, $"{Time} at most") ?? Find(verdict, $"writes stop for (?:up to )?{Time}")) is { } time
+        (Find(verdict, $"{Time} at worst") ?? Find(verdict, $"(?:writes stop for|longest outage lasts) {Time}")) is { } time
             ? TimeOf(time)
             : Duration.Zero;
 }

@@ -38,7 +38,7 @@ public sealed class StoryTextTests
 
         string[] lines =
         [
-            .. StoryLines.Make(events, static server => $"s{server}", static _ => (StoryHealth.Healthy, 1))
+            .. StoryLines.Make(events, static server => $"s{server}", static _ => (StoryHealth.Healthy, 1, 1))
                 .Select(static line => $"{line.At} {line.Text}"),
         ];
         Assert.Equal(

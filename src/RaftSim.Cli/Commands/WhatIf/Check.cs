@@ -43,9 +43,12 @@ internal sealed record Check(string Name, string Title)
     /// <summary>The verdict with its grade, for the table.</summary>
     public string Graded => Outcome switch
     {
+        { IsUncertain: true } => "uncertain",
         { Passes: true, Answer.Grade: { Level: GradeLevel.Weakened, After: var left } } =>
             $"weakened: {left.Voters} {(left.Voters == 1 ? "voter" : "voters")}, tolerance {left.Tolerance}",
         { Passes: true, Answer.Grade.Level: GradeLevel.Outage } => "survives with an outage",
+        { Passes: true, Answer.Grade: var grade } when grade.LowestTolerance < grade.After.Tolerance =>
+            $"recovers from tolerance {grade.LowestTolerance}",
         { Passes: true } => "unharmed",
         _ => Verdict,
     };

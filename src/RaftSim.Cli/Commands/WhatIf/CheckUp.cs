@@ -25,12 +25,12 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         ("Uncertain", [.. Checks.Where(static one => one.Outcome?.Caveat is not null)
             .Select(static one => $"{one.Title}: {one.Outcome!.Caveat}")]),
         ("Warnings", Warnings),
-        ($"Runbook, for servers that start within {Adversity.StartMax}", [.. Waits.Select(static wait => wait.Text)]),
+        ($"Runbook; the estimates are for servers that start within {Adversity.StartMax}",
+            [.. Waits.Select(static wait => wait.Text)]),
     }.Where(static list => list.Item2.Count > 0);
 
-    /// <summary>The waits with which the table's rolling plans have run.</summary>
-    public string Pace => $"The rolling plans wait {RollingPlan.TimeToRemove(Cluster.Scenario.Cluster)} after each stop, and "
-        + $"{RollingPlan.TimeToPromote(Cluster.Scenario.Cluster)} after each start.";
+    /// <summary>How the table's rolling plans have run.</summary>
+    public static string Pace => "The rolling plans let autopilot finish each step, as the runbook does.";
 
     /// <summary>The number of runs of each question.</summary>
     public int Runs => SeedList.Of(Cluster.Arguments).Length;
@@ -52,6 +52,8 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
     /// <summary>The result in a line.</summary>
     public string Verdict => (IsPartial ? "Partial check-up: it was interrupted. " : "") + (Failures.Count, IsPartial) switch
     {
+        (0, false) when Checks.Any(static check => check.Outcome is { IsUncertain: true }) =>
+            "The cluster passes only if all its servers are up. Its health report does not show that: ask again.",
         (0, false) => "The cluster passes: it survives everything that it should.",
         (0, true) => "No question has failed so far.",
         _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} questions.",

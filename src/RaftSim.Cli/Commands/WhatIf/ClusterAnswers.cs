@@ -7,6 +7,11 @@ internal sealed record ClusterAnswers
 {
     private const string Failure = "Error reading the cluster: ";
 
+    // Together 10 s: Nomad's new leader needs 3 to 4 s.
+    private const int AttemptsMax = 20;
+
+    private static readonly TimeSpan _emptyReportPause = TimeSpan.FromMilliseconds(500);
+
     /// <summary>The servers of the Raft configuration; if the token may not read that, those of the health report.</summary>
     public required IReadOnlyList<RaftPeer> Servers { get; init; }
 
@@ -38,21 +43,9 @@ internal sealed record ClusterAnswers
     public static async Task<ClusterAnswers> AskAsync(OperatorClient client, CancellationToken cancellation)
     {
         await client.ChooseServerAsync(cancellation);
-        ApiReply raft = await PeekAsync(RaftConfiguration.Path);
-        SignsOfLife signs = SignsOfLife.None;
-        if (raft.Status is not 500)
-        {
-            signs = await SignsOfLife.AwaitAsync(async pause =>
-            {
-                await Task.Delay(pause, client.Servers.Options.Time, cancellation);
-                return (await PeekAsync(ClusterHealth.Path)).TryRead(ClusterHealth.Read);
-            });
-            raft = await PeekAsync(RaftConfiguration.Path);
-        }
-
+        (ApiReply raft, ApiReply? report, SignsOfLife signs) = await ObserveAsync(client, cancellation);
         bool isStale = raft.Status is 500;
         string query = isStale ? "?stale" : "";
-        ApiReply? report = isStale ? null : await PeekAsync(ClusterHealth.Path);
         ClusterHealth? health = report?.TryRead(ClusterHealth.Read);
         raft = isStale ? await PeekAsync(RaftConfiguration.Path + query) : raft;
         ApiReply self = await PeekAsync("/v1/agent/self");
@@ -81,5 +74,45 @@ internal sealed record ClusterAnswers
                 : throw UsageException.Whole(
                     Failure + reply.Problem + (reply.Status is 403 ? $"; --token must give {token}" : ""));
         }
+    }
+
+    // A new leader's report is empty for its first seconds, and signs of life count only under one leader.
+    private static async Task<(ApiReply Raft, ApiReply? Report, SignsOfLife Signs)> ObserveAsync(
+        OperatorClient client, CancellationToken cancellation)
+    {
+        ApiReply raft = await PeekAsync(RaftConfiguration.Path);
+        for (int attempt = 0; raft.Status is not 500; attempt++)
+        {
+            ClusterHealth? first = await HealthAfterAsync(attempt == 0 ? TimeSpan.Zero : _emptyReportPause);
+            if (first is not { Servers.Count: 0 })
+            {
+                SignsOfLife signs = await SignsOfLife.AwaitAsync(HealthAfterAsync);
+                raft = await PeekAsync(RaftConfiguration.Path);
+                ApiReply? report = raft.Status is 500 ? null : await PeekAsync(ClusterHealth.Path);
+                if (report is null || LeaderOf(report.TryRead(ClusterHealth.Read)) == LeaderOf(first))
+                {
+                    return (raft, report, report is null ? SignsOfLife.None : signs);
+                }
+            }
+
+            if (attempt == AttemptsMax)
+            {
+                throw new UsageException($"{client.Address}: the leader is new and has not checked the servers yet, so it is not "
+                    + "known which are down; ask again in a few seconds");
+            }
+        }
+
+        return (raft, null, SignsOfLife.None);
+
+        Task<ApiReply> PeekAsync(string path) => client.PeekAsync(path, Failure, cancellation);
+
+        async Task<ClusterHealth?> HealthAfterAsync(TimeSpan pause)
+        {
+            await Task.Delay(pause, client.Servers.Options.Time, cancellation);
+            return (await PeekAsync(ClusterHealth.Path)).TryRead(ClusterHealth.Read);
+        }
+
+        static string? LeaderOf(ClusterHealth? health) =>
+            health is null ? null : health.Servers.FirstOrDefault(static one => one.Peer.IsLeader)?.Peer.Id ?? "";
     }
 }

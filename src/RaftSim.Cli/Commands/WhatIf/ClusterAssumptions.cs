@@ -138,6 +138,13 @@ internal static class ClusterAssumptions
             ? $"{cause}, so all servers are assumed to have {defaults}. --timing sets other values."
             : If(
                 report.Servers.Count > 1, $"All servers have the timing of {report.Asked!.Name}, which reports only its own.");
+        yield return About(
+            report.RetryJoin.Where(static one => one.Word is ScenarioTiming.SilentAddress).Select(static one => one.Address),
+            "in retry_join belongs to no server, and is assumed to be switched off.",
+            "in retry_join belong to no server, and are assumed to be switched off.");
+        yield return If(
+            report.RetryJoin.Any(static one => one.Word is ScenarioTiming.AutoJoin),
+            "The host names or cloud providers in retry_join are assumed to list only servers that are up.");
         yield return "The network and the disks are fast, and the load is light.";
     }
 }

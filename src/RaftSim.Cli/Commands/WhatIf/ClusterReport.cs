@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using RaftSim.Autopilot;
 using RaftSim.Client;
 using RaftSim.Simulation;
@@ -72,6 +73,14 @@ internal sealed class ClusterReport
         member.Tag("region").Equals(Region, StringComparison.Ordinal)
             && !Servers.Any(server => server.Member == member));
 
+    /// <summary>The entries of the asked server's <c>retry_join</c>, each with its word in a question.</summary>
+    public IReadOnlyList<(string Address, string Word)> RetryJoin =>
+        [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, WordOf(address)))];
+
+    // Older configurations have the list outside the block server_join.
+    private JsonFields JoinSettings =>
+        OwnConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : OwnConfig["Server"];
+
     // A Nomad client, or a server of another region, has settings that say nothing about these servers.
     private JsonFields OwnConfig => Asked is null ? JsonFields.None : Answers.Self["config"];
 
@@ -92,10 +101,30 @@ internal sealed class ClusterReport
 
         // Nomad reports null for a multiplier that is not set.
         ulong multiplier = Math.Max(1, OwnConfig["Server"]["RaftMultiplier"].Number);
+        string leaves = OwnConfig["LeaveOnTerm"].Flag ? "true" : "false";
         return OwnConfig["Server"].Exists
-            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={(OwnConfig["LeaveOnTerm"].Flag ? "true" : "false")}"]
+            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaves}", .. Joining()]
             : [];
     }
+
+    private string[] Joining()
+    {
+        Duration interval = new((long)Math.Min(JoinSettings["RetryInterval"].Number, (ulong)Duration.Seconds(3600).Nanos));
+        return RetryJoin.Count == 0 ? [] :
+        [
+            $"retry_join={string.Join(',', RetryJoin.Select(static entry => entry.Word))}",
+            .. interval >= Duration.Milliseconds(1) ? [$"retry_interval={interval}"] : (string[])[],
+        ];
+    }
+
+    // The default port of gossip may be left out. An IP address without a server may belong to a machine that is gone.
+    private string WordOf(string address) => Servers
+        .FirstOrDefault(server => server.Member?.JoinAddress is { } own && (own == address || own == $"{address}:4648"))?.Name
+        ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostWord(address));
+
+    private string HostWord(string address) => Servers
+        .FirstOrDefault(server => address.Split('.', ':')[0].Equals(server.RealName, StringComparison.OrdinalIgnoreCase))?.Name
+        ?? ScenarioTiming.AutoJoin;
 
     private static AutopilotConfig ReadAutopilot(JsonFields settings)
     {

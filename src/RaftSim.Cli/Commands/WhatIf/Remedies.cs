@@ -30,17 +30,25 @@ internal sealed class Remedies(AskedQuestion question)
 
     private bool HasSlowness => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
 
+    private string Condition => (new WaitConditions(_cluster), Has("add", "restart", "upgrade", "wipe")) switch
+    {
+        (var until, true) =>
+            $"{until.Started("each server that has started")}, and autopilot has removed any that are gone for good",
+        (var until, false) => until.Removed("the servers that are down"),
+    };
+
     private IEnumerable<RemedyKind> OfProcedure()
     {
         Duration usual = Duration.Seconds(question.Product == Product.RaftSim ? 30 : 60);
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
         Duration[] times = [usual, usual * 2, usual * 4];
         times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
-        yield return Kind("more time between the steps", times, static time => new(
-            $"wait at least {time} before each step that takes servers out", Time,
+        string until = $"wait until {Condition}";
+        yield return Kind("more time between the steps", times, time => new(
+            $"before each step that takes servers out, {until} (estimate: {time})", Time,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
-        yield return Kind("one server at a time", times, static time => new(
-            $"take the servers out one at a time, and wait {time} before each", Time,
+        yield return Kind("one server at a time", times, time => new(
+            $"take the servers out one at a time; before each, {until} (estimate: {time})", Time,
             arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
 
         // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.

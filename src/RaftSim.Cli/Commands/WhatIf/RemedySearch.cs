@@ -48,7 +48,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
             return false;
         }
 
-        string label = $"trying: {remedy.Text}";
+        string label = $"trying: {remedy.Text.Split(", wait until ")[0]}";
         RunStory[] stories = runs.Run(_ => question.Scenario, _seeds, label, endsAtFailure: true);
         if (Array.Find(stories, WhatIfOutcome.Fails) is { } failure)
         {

@@ -1,15 +1,17 @@
 using RaftSim.Simulation;
+using RaftSim.Simulation.Nomad;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>One waiting time of a runbook.</summary>
+/// <summary>One wait of a runbook.</summary>
 /// <param name="Name">Its name, for programs.</param>
 /// <param name="Title">Between which steps to wait.</param>
+/// <param name="Condition">What ends the wait.</param>
 /// <param name="Needed">The shortest wait that was enough in all runs; null if none was.</param>
 /// <param name="Otherwise">What to do if no wait is enough.</param>
-internal sealed record RunbookWait(string Name, string Title, Duration? Needed, string Otherwise)
+internal sealed record RunbookWait(string Name, string Title, string Condition, Duration? Needed, string Otherwise)
 {
     /// <summary>The wait with its margin.</summary>
     public Duration? Advised => Needed is { } needed ? WithMargin(needed) : null;
@@ -17,7 +19,10 @@ internal sealed record RunbookWait(string Name, string Title, Duration? Needed, 
     /// <summary>The whole in a sentence.</summary>
     public string Text => Needed is null
         ? $"{Title}: no wait is enough. {Otherwise}"
-        : $"{Title}: {Advised} ({Needed} needed, {Advised - Needed} margin).";
+        : $"{Title}: wait until {Condition}. Estimate: {Advised}{Basis}.";
+
+    /// <summary>What the estimate assumes, to follow it in the sentence.</summary>
+    public string Basis { get; init; } = "";
 
     /// <summary>Adds a quarter and 10 s.</summary>
     public static Duration WithMargin(Duration needed) => RoundUp(needed + (needed / 4) + Duration.Seconds(10), 5);
@@ -38,6 +43,7 @@ internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns r
     private const int RebootLengths = 17;
 
     private readonly ScenarioCluster _servers = cluster.Scenario.Cluster;
+    private readonly WaitConditions _until = new(cluster.Scenario.Cluster);
     private readonly int[] _living = cluster.Living;
     private readonly Duration _removal = RollingPlan.TimeToRemove(cluster.Scenario.Cluster);
     private readonly Duration _promotion = RollingPlan.TimeToPromote(cluster.Scenario.Cluster) + Adversity.StartMax;
@@ -63,25 +69,36 @@ internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns r
             Seeds, Label);
         Duration? needed = Longest(stories, story => IsRemoved(story) ? null : Unrest(story, Back(story.Seed)));
         string otherwise = tolerance == 0 ? Grow : "Check that each server votes again.";
-        return new("reboot", "From starting a rebooted server to stopping the next", needed, otherwise);
+        const string Title = "From starting a rebooted server to stopping the next";
+        return new("reboot", Title, _until.Started("that server"), needed, otherwise);
 
         Duration Back(ulong seed) => Start + Duration.Seconds(5) + (_removal * (long)(seed % RebootLengths) / RebootLengths);
     }
 
     private RunbookWait[] Replacement()
     {
-        Duration stop = Start + _promotion;
+        // Replaced machines are switched off, and a later server of Nomad waits for each of them in retry_join.
+        JoinList? list = _servers.Product == Product.RaftSim ? null : new(_servers, cluster.Founders);
+        int silent = (list?.ReplaceableCount + list?.SilentCount) ?? 0;
+        Duration joining = Adversity.StartMax + (Wires.DialTimeout * silent);
+        Duration stop = Start + _promotion + joining - Adversity.StartMax;
         RunStory[] stories = runs.Run(
-            seed => Ask(stop + (_removal * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}")), Seeds, Label);
+            seed => Ask(stop + (_removal * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}"))
+                with { StartDelay = Adversity.StartMax + (Wires.DialTimeout * (list?.ReplaceableCount ?? 0)) },
+            Seeds, Label);
 
         // A standby gets no vote, but must be stable before it can take one over.
-        Duration stable = Adversity.StartMax + _servers.Config.ServerStabilizationTime;
+        Duration stable = joining + _servers.Config.ServerStabilizationTime;
         Duration? joined = Longest(stories, story => new[] { stable, Unrest(story, Start, stop) }.Max());
         Duration? removed = Longest(stories, story => IsRemoved(story) ? Unrest(story, stop) : null);
         return
         [
-            new("replace-join", "From starting a new server to stopping the one that it replaces", joined, Grow),
-            new("replace-remove", "From stopping that server to the next replacement", removed,
+            new("replace-join", "From starting a new server to stopping the one that it replaces",
+                _until.Started("the new server"), joined, Grow)
+            {
+                Basis = silent == 0 ? "" : $", of which {Wires.DialTimeout * silent} are for switched-off machines in retry_join",
+            },
+            new("replace-remove", "From stopping that server to the next replacement", _until.Removed("it"), removed,
                 joined is null ? Grow : "Remove it yourself, because autopilot keeps it."),
         ];
 
@@ -96,7 +113,8 @@ internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns r
         string title = tolerance > 1
             ? $"A second failure is survived at once. From {tolerance} failures until one more is survived"
             : "From one failure until a second is survived";
-        return new("next-failure", title, needed, tolerance == 0 ? Grow : "Replace a dead server at once.");
+        string otherwise = tolerance == 0 ? Grow : "Replace a dead server at once.";
+        return new("next-failure", title, _until.Removed("the dead servers"), needed, otherwise);
 
         bool IsSurvived(Duration pause)
         {

@@ -21,7 +21,7 @@ internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines
         TimeOf(line.At),
         .. TimesOf is null ? [] : (string[])[TimesOf(line).ToString()],
         WordOf(line.Health),
-        line.Health == StoryHealth.NoLeader ? "-" : line.FailureTolerance.ToString(CultureInfo.InvariantCulture),
+        ToleranceOf(line),
         line.Text,
     ]);
 
@@ -34,5 +34,13 @@ internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines
         StoryHealth.Healthy => "healthy",
         StoryHealth.Unhealthy => "unhealthy",
         _ => "no leader",
+    };
+
+    private static string ToleranceOf(StoryLine line) => line switch
+    {
+        { Health: StoryHealth.NoLeader } => "-",
+        _ when line.RealTolerance < line.FailureTolerance =>
+            string.Create(CultureInfo.InvariantCulture, $"{line.FailureTolerance} (really {line.RealTolerance})"),
+        _ => line.FailureTolerance.ToString(CultureInfo.InvariantCulture),
     };
 }

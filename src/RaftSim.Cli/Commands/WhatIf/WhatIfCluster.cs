@@ -31,7 +31,8 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)])
             {
                 Servers = report.Servers,
-                MayHideDeath = !report.Answers.Signs.IsComplete,
+                MayHideDeath = !report.Answers.Signs.IsComplete || report.Servers.Any(
+                    one => one is { IsVoter: true, IsDown: false } && report.Answers.Health?.Of(one.Id) is null),
             };
         }
         catch (FormatException e)

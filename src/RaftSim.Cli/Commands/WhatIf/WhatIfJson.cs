@@ -36,6 +36,7 @@ internal static class WhatIfJson
         json[nameof(Runbook)] = ArrayOf(checkUp.Waits, static wait => new JsonObject
         {
             ["Name"] = wait.Name,
+            ["Condition"] = wait.Condition,
             ["Wait"] = wait.Advised?.ToString(),
             ["Needed"] = wait.Needed?.ToString(),
             ["Text"] = wait.Text,
@@ -55,11 +56,12 @@ internal static class WhatIfJson
     {
         WhatIfAnswer answer = outcome.Answer;
         json["Question"] = outcome.Question.Title;
-        json["Grade"] = answer.Grade.Word;
-        json["Headline"] = answer.Grade.Headline;
+        json["Grade"] = Grade.WordOf(outcome.Level);
+        json["Headline"] = outcome.Headline;
+        json["LowestFailureTolerance"] = answer.Grade.LowestTolerance;
         json["Caveat"] = outcome.Caveat;
         json["Verdict"] = answer.Verdict;
-        json["Survives"] = outcome.Survives;
+        json["Survives"] = outcome is { Survives: true, IsUncertain: false };
         json["Runs"] = answer.Count;
         json["SurvivedRuns"] = answer.SurvivorCount;
         json["BrokenRuns"] = answer.BrokenCount;

@@ -15,6 +15,17 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
     /// <summary>What an unnoticed death would change; null if the cluster has ruled that out, or is lost anyway.</summary>
     public string? Caveat { get; init; }
 
+    /// <summary>Whether the runs survive, but an unnoticed death could lose the cluster.</summary>
+    public bool IsUncertain { get; init; }
+
+    /// <summary>The grade, which is never reassuring if the cluster's report is incomplete where it matters.</summary>
+    public GradeLevel Level => IsUncertain ? GradeLevel.MayBeLost : Answer.Grade.Level;
+
+    /// <summary>The grade with its reason.</summary>
+    public string Headline => IsUncertain
+        ? "May be lost. The cluster's health report is incomplete: ask again, or check that all servers are up."
+        : Answer.Grade.Headline;
+
     /// <summary>Whether some runs are missing because of an interruption.</summary>
     public bool IsPartial => Answer.Count < Planned;
 
@@ -67,7 +78,7 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
 
         WhatIfOutcome outcome = new(question, new(stories), seeds.Length);
         bool isUnsure = subject.MayHideDeath && outcome.Answer.Grade.Level != GradeLevel.Lost;
-        return isUnsure ? outcome with { Caveat = outcome.TryDeaths(runs) } : outcome;
+        return isUnsure ? outcome.TryDeaths(runs) : outcome;
     }
 
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the question expects needs none.</summary>
@@ -81,7 +92,7 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
     }
 
     // Asks the question again for each follower, as if that one had just died.
-    private string? TryDeaths(WhatIfRuns runs)
+    private WhatIfOutcome TryDeaths(WhatIfRuns runs)
     {
         ScenarioCluster cluster = Question.Scenario.Cluster;
         (string? name, Grade? worst) = Question.Living.Where(server => server != cluster.Leader)
@@ -93,6 +104,10 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
         string change = worst?.Level > Answer.Grade.Level
             ? $"If {name} were already dead, the verdict would change: {worst.Headline}"
             : "If one were already dead, the verdict would not change.";
-        return worst is null || runs.IsInterrupted ? null : $"The cluster does not show whether all its servers are up. {change}";
+        return worst is null || runs.IsInterrupted ? this : this with
+        {
+            Caveat = $"The cluster does not show whether all its servers are up. {change}",
+            IsUncertain = Survives && worst.Level >= GradeLevel.MayBeLost,
+        };
     }
 }

@@ -44,7 +44,7 @@ internal sealed class WhatIfPage
             check.Outcome is null ? Encode(check.Title) : $"<a href=\"#q{place + 1}\">{Encode(check.Title)}</a>",
             Badge(check.Result), Encode(check.Graded), Encode(check.WritesStop),
         ]));
-        page.Add("p", checkUp.Pace, "dim");
+        page.Add("p", CheckUp.Pace, "dim");
         page.Add(checkUp.Lists.Concat(subject.Lists));
         foreach ((int place, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
         {
@@ -81,7 +81,7 @@ internal sealed class WhatIfPage
 
     private static string VerdictOf(WhatIfOutcome outcome) => string.Join(' ', new[]
     {
-        outcome.Interruption, outcome.Answer.Grade.Headline, outcome.Caveat, outcome.Unexpected,
+        outcome.Interruption, outcome.Headline, outcome.Caveat, outcome.Unexpected,
     }.OfType<string>());
 
     private void Add(IEnumerable<(string, IReadOnlyList<string>)> lists)
@@ -98,7 +98,8 @@ internal sealed class WhatIfPage
     private void Add(WhatIfOutcome outcome, string heading)
     {
         WhatIfAnswer answer = outcome.Answer;
-        Add("p", VerdictOf(outcome), $"verdict {(outcome.Passes ? ToneOf(answer.Grade.Word) : "bad")}");
+        Add("p", VerdictOf(outcome),
+            $"verdict {(outcome is { Passes: true, IsUncertain: false } ? ToneOf(answer.Grade.Word) : "bad")}");
         Add("p", answer.Verdict);
         _html.Append(new LanePicture(answer.Worst, outcome.Question.Scenario.Cluster).Draw("The worst run."));
         Add("pre", outcome.Question.Arguments.ToString());

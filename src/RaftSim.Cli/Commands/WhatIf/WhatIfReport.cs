@@ -30,7 +30,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         Say($"Product: {question.Product.Title()}");
         Say("");
         Say(outcome.Interruption, "yellow");
-        Say(outcome.Answer.Grade.Headline, outcome.Answer.Grade.Level switch
+        Say(outcome.Headline, outcome.Level switch
         {
             GradeLevel.Unharmed => "bold green",
             < GradeLevel.MayBeLost => "bold yellow",
@@ -80,7 +80,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         IEnumerable<string[]> rows = checkUp.Checks.Select(
             static check => (string[])[check.Title, check.Result, check.Graded, check.WritesStop]);
         Print(CheckUp.Titles, [.. rows], coloured: 1);
-        Say([$"  {checkUp.Pace}", ""]);
+        Say([$"  {CheckUp.Pace}", ""]);
         Print(checkUp.Lists);
         Say("The story of each row", "underline");
         Say(checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"));

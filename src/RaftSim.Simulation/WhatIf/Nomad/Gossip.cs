@@ -18,7 +18,6 @@ internal sealed class Gossip
 
     private readonly AgentProcess _process;
     private readonly Wires _wires;
-    private readonly int _servers;
     private readonly List<Broadcast> _broadcasts = [];
 
     /// <summary>Creates the gossip of a server that knows only itself.</summary>
@@ -29,7 +28,7 @@ internal sealed class Gossip
     /// <param name="changed">Called when a server has joined, failed or left.</param>
     public Gossip(AgentProcess process, Wires wires, int servers, AutopilotServer tags, Action<int> changed)
     {
-        (_process, _wires, _servers) = (process, wires, servers);
+        (_process, _wires) = (process, wires);
         Members = new(process, servers, tags, Spread, changed);
     }
 
@@ -49,23 +48,45 @@ internal sealed class Gossip
         Begin(Agenda.Below, isMidway: true);
     }
 
-    /// <summary>Starts a new process, which contacts all servers until one answers, as with <c>retry_join</c>.</summary>
-    public void Join()
+    /// <summary>
+    /// Starts a new process. It tries all of <c>retry_join</c>, one address after the other, and again after a pause if none has
+    /// responded; its own counts. Meanwhile it tries the members that it remembers, in random order, until one responds.
+    /// </summary>
+    /// <param name="listed">
+    /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Silent"/> for a silent one.
+    /// </param>
+    /// <param name="retryInterval">The pause.</param>
+    /// <param name="remembered">The servers that were alive when it last ran.</param>
+    public void Join(Func<int[]> listed, Duration retryInterval, int[] remembered)
     {
         Spread(Members.Of(_process.Number)!);
         Begin(interval => interval + Agenda.Below(interval), isMidway: false);
-        bool isFirst = true;
-        _process.Tick(Agenda.Now, _reconnectInterval, () =>
-        {
-            bool isAlone = isFirst || Members.All.Count() == 1;
-            isFirst = false;
-            foreach (int other in Enumerable.Range(0, isAlone ? _servers : 0).Where(other => other != _process.Number))
-            {
-                Exchange(other);
-            }
+        TryListed(listed(), hasJoined: false);
+        TryRemembered(Agenda.Pick(remembered, remembered.Length));
 
-            return isAlone;
-        });
+        void TryListed(int[] left, bool hasJoined)
+        {
+            switch (left)
+            {
+                case [] when !hasJoined:
+                    _process.After(retryInterval, () => TryListed(listed(), hasJoined: false));
+                    break;
+                case [JoinList.Silent, .. var rest]:
+                    _process.After(Wires.DialTimeout, () => TryListed(rest, hasJoined));
+                    break;
+                case [int next, .. var rest]:
+                    Exchange(next, hasResponded => TryListed(rest, hasJoined || hasResponded));
+                    break;
+            }
+        }
+
+        void TryRemembered(int[] left)
+        {
+            if (left is [int next, .. var rest])
+            {
+                Exchange(next, hasResponded => TryRemembered(hasResponded ? [] : rest));
+            }
+        }
     }
 
     /// <summary>Announces that the server will leave, then that it has left, and calls an action when that is sent.</summary>
@@ -140,7 +161,7 @@ internal sealed class Gossip
         int alive = Members.All.Count(static one => one.Status <= GossipStatus.Suspect);
         if (Agenda.Below(Math.Max(1, alive)) < failed.Length)
         {
-            Exchange(failed[Agenda.Below(failed.Length)], Later);
+            Exchange(failed[Agenda.Below(failed.Length)], _ => Later());
         }
         else
         {
@@ -150,16 +171,16 @@ internal sealed class Gossip
         void Later() => _process.After(_reconnectInterval, Reconnect);
     }
 
-    private void Exchange(int other, Action? ended = null) => _wires.Dial(_process, other, agent =>
+    private void Exchange(int other, Action<bool>? ended = null) => _wires.Dial(_process, other, agent =>
     {
         Rumour[] theirs = agent.Gossip.Members.Shared;
         agent.Gossip.Merge(Members.Shared);
         return () =>
         {
             Merge(theirs);
-            ended?.Invoke();
+            ended?.Invoke(true);
         };
-    }, ended);
+    }, () => ended?.Invoke(false));
 
     // Another server's verdict is only a reason for suspicion. That includes autopilot's, which makes a failed server leave.
     private void Merge(Rumour[] list) => Array.ForEach(list, rumour => Members.Hear(

@@ -12,6 +12,7 @@ internal sealed class NomadAgent
     private const int RoundsPerReconcile = 6;
 
     private static readonly Duration _reconcileInterval = Duration.Seconds(60);
+    private static readonly Duration _retryInterval = Duration.Seconds(30);
     private static readonly Duration _startMax = Duration.Seconds(1);
     private static readonly Duration _leaveDelay = Duration.Seconds(1);
     private static readonly Duration _removalCheck = Duration.Milliseconds(50);
@@ -51,11 +52,23 @@ internal sealed class NomadAgent
     /// <summary>The health that it reports as a leader.</summary>
     public AutopilotState? Health => _autopilot?.State;
 
-    /// <summary>Starts a new process, which joins within a second.</summary>
-    public void Start()
+    /// <summary>Starts a new process, which begins to join within a second.</summary>
+    /// <param name="listed">Returns the servers of <c>retry_join</c>.</param>
+    public void Start(Func<int[]> listed)
     {
         Elections.Follow(_disk.Term);
-        Process.After(Process.Agenda.Below(_startMax), Gossip.Join);
+        Duration retryInterval = _site.Cluster.Timing.RetryInterval ?? _retryInterval;
+        Process.After(Process.Agenda.Below(_startMax), () => Gossip.Join(listed, retryInterval, _disk.Peers));
+    }
+
+    /// <summary>Ends the process.</summary>
+    public void End()
+    {
+        Process.IsRunning = false;
+        if (Gossip.Members.All.Count() > 1)
+        {
+            _disk.Peers = Gossip.Members.Of(Process.Number)!.IsLeaving ? [] : [.. Gossip.Members.Others(GossipStatus.Suspect)];
+        }
     }
 
     /// <summary>Starts as a server that has run for long.</summary>
@@ -112,9 +125,9 @@ internal sealed class NomadAgent
         NomadReign? removing = _disk.Tip.Votes.VoterCount > 1 ? Reign : null;
         Process.After(_leaveTimeout, ended);
         removing?.Remove(server => server.Id == _disk.Id);
-        When(() => removing is null or { IsOver: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, End)));
+        When(() => removing is null or { IsOver: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, AwaitRemoval)));
 
-        void End() => When(() => led || !_disk.Tip.Votes.Contains(_disk.Id), ended);
+        void AwaitRemoval() => When(() => led || !_disk.Tip.Votes.Contains(_disk.Id), ended);
     }
 
     private void When(Func<bool> isDue, Action action)

@@ -34,6 +34,9 @@ internal sealed class NomadDisk(ServerId id)
     /// <summary>The latest vote.</summary>
     public (Term Term, int For) Vote { get; set; }
 
+    /// <summary>The other members that were alive when the server last ran; none if it has left. Serf stores them.</summary>
+    public int[] Peers { get; set; } = [];
+
     /// <summary>The log.</summary>
     public LogTip Tip { get; set; } = LogTip.Empty;
 }

@@ -25,7 +25,11 @@ internal sealed class NomadStage : Stage
     private readonly NomadDisk?[] _disks;
     private readonly string[] _versions;
     private readonly IReadOnlyDictionary<string, string>[] _meta;
+    private readonly JoinList _joinList;
     private readonly Func<bool>? _isCancelled;
+
+    // The servers that were down before the run, and whose machines are taken to be off. No report says which, so the seed does.
+    private readonly SortedSet<int> _offBefore = [];
     private int _wipes;
 
     /// <summary>Creates the cluster of a scenario.</summary>
@@ -36,6 +40,9 @@ internal sealed class NomadStage : Stage
         int servers = scenario.ServerCount;
         _isCancelled = isCancelled;
         _agenda = new(scenario.Seed);
+        _joinList = new(scenario.Cluster, Founders);
+        _offBefore.UnionWith(
+            Enumerable.Range(0, Founders).Where(one => scenario.Seed % 2 == 1 && scenario.Cluster.At(one).IsDead));
         CommitRecord commits = new(() => Teller?.DataLost());
         _site = new(new Wires(servers), servers, scenario.Cluster, commits, raised => Teller?.Raised(raised));
         _versions = [.. Enumerable.Range(0, servers).Select(server => scenario.Cluster.At(server).Version)];
@@ -154,8 +161,12 @@ internal sealed class NomadStage : Stage
 
     public override void Say(string what) => Teller?.Said(what);
 
-    // Nomad syncs before it replies, so a crash loses nothing that matters.
-    public override void Crash(int server, SimDiskCrash loss) => End(server, "crashes", isPoweredOff: true);
+    // Nomad syncs before it replies, so a crash loses nothing that matters. The machine of a stopped server is switched off, too.
+    public override void Crash(int server, SimDiskCrash loss)
+    {
+        End(server, "crashes");
+        Wires.Detach(server, isPoweredOff: true);
+    }
 
     public override void Kill(int server) => End(server, "is killed");
 
@@ -171,9 +182,10 @@ internal sealed class NomadStage : Stage
 
         if (IsHere(server) && !IsUp(server))
         {
+            _offBefore.Remove(server);
             NomadAgent agent = Launch(server);
             agent.Process.PausedUntil = Now + Scenario.StartDelay;
-            agent.Start();
+            agent.Start(ListedServers);
             Say($"s{server} starts");
         }
     }
@@ -240,6 +252,10 @@ internal sealed class NomadStage : Stage
 
     public override void Request(int server, ServerRequest request) => Forward(server, request, Now + _holdTimeout);
 
+    private int[] ListedServers() => Array.ConvertAll(
+        _joinList.ToServers(Enumerable.Range(0, ServerCount).Where(IsUp)),
+        server => _offBefore.Contains(server) && !IsUp(server) ? JoinList.Silent : server);
+
     // The leader's list, or else that of the first server that runs.
     private GossipStatus? ListedStatus(int server) => (Leading ?? Running.FirstOrDefault())?.Gossip.Members.Of(server)?.Status;
 
@@ -295,12 +311,12 @@ internal sealed class NomadStage : Stage
         });
     }
 
-    private void End(int server, string how, bool isPoweredOff = false)
+    private void End(int server, string how)
     {
         if (Wires.AgentOf(server) is { } agent)
         {
-            agent.Process.IsRunning = false;
-            Wires.Detach(server, isPoweredOff);
+            agent.End();
+            Wires.Detach(server, isPoweredOff: false);
             Say($"s{server} {how}");
         }
     }

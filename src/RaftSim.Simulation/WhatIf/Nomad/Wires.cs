@@ -6,7 +6,6 @@ internal sealed class Wires(int servers)
 {
     private static readonly Duration _latency = Duration.Milliseconds(1);
     private static readonly Duration _callTimeout = Duration.Seconds(10);
-    private static readonly Duration _dialTimeout = Duration.Seconds(30);
     private static readonly Duration _firstRedial = Duration.Seconds(1);
     private static readonly Duration _firstRetransmission = Duration.Milliseconds(200);
 
@@ -15,6 +14,9 @@ internal sealed class Wires(int servers)
     private readonly bool[] _side = new bool[servers];
     private readonly bool[] _isBlocked = new bool[servers * servers];
     private readonly Duration[] _delays = new Duration[servers * servers];
+
+    /// <summary>How long gossip waits for an address that is silent.</summary>
+    public static Duration DialTimeout => Duration.Seconds(30);
 
     /// <summary>Returns the agent of a server; null if the server is down.</summary>
     public NomadAgent? AgentOf(int server) => _agents[server];
@@ -69,7 +71,7 @@ internal sealed class Wires(int servers)
 
     /// <summary>Like <see cref="Call"/>, but over a new connection and for up to 30 s, as gossip does.</summary>
     public void Dial(AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed) =>
-        new Exchange(this, from, to, serve, failed, _dialTimeout, _firstRedial).Send();
+        new Exchange(this, from, to, serve, failed, DialTimeout, _firstRedial).Send();
 
     private Duration LatencyOf(int from, int to) => _latency + _delays[(from * servers) + to];
 

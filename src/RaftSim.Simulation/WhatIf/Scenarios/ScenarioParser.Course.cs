@@ -33,6 +33,9 @@ internal sealed partial class ScenarioParser
             "waiting" when !Enumerable.Range(0, Founders).Any(server => cluster.At(server).Votes) =>
                 "at least one server must have a vote",
             "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Check(),
+            "timing" when new Nomad.JoinList(cluster, Founders).Unknown is { } word
+                && Array.Exists(line.Words, one => one.EndsWith($"={cluster.Timing.RetryJoin}", StringComparison.Ordinal)) =>
+                $"retry_join '{word}': must be an initial server, {ScenarioTiming.SilentAddress} or {ScenarioTiming.AutoJoin}",
             _ => null,
         };
     }

@@ -9,6 +9,12 @@ namespace RaftSim.Simulation.Scenarios;
 /// </summary>
 internal sealed record ScenarioTiming
 {
+    /// <summary>In <see cref="RetryJoin"/>: an address that never responds.</summary>
+    public const string SilentAddress = "silent";
+
+    /// <summary>In <see cref="RetryJoin"/>: the servers that are up, as cloud auto-join or DNS finds them.</summary>
+    public const string AutoJoin = "auto";
+
     private const int MultiplierMax = 10;
 
     private static readonly Duration _timeMin = Duration.Milliseconds(1);
@@ -23,7 +29,7 @@ internal sealed record ScenarioTiming
         nameof(AutopilotReconcileInterval),
     ];
 
-    private static readonly string[] _ofNomad = ["raft_multiplier", "leave_on_terminate"];
+    private static readonly string[] _ofNomad = ["raft_multiplier", "leave_on_terminate", "retry_join", "retry_interval"];
 
     /// <summary>No setting is given.</summary>
     public static ScenarioTiming Default { get; } = new();
@@ -48,6 +54,12 @@ internal sealed record ScenarioTiming
 
     /// <summary>Nomad's <c>leave_on_terminate</c>: a server that gets SIGTERM leaves the cluster.</summary>
     public bool? LeaveOnTerminate { get; init; }
+
+    /// <summary>Nomad's <c>retry_join</c>, as server names with commas. By default, the initial servers in their order.</summary>
+    public string? RetryJoin { get; init; }
+
+    /// <summary>Nomad's <c>retry_interval</c>: the pause after a pass through <see cref="RetryJoin"/> without success.</summary>
+    public Duration? RetryInterval { get; init; }
 
     /// <summary>How many times as long as its default the slowest of RaftSim's timeouts is, rounded up; at least 1.</summary>
     public long Slowness => new[]
@@ -83,6 +95,9 @@ internal sealed record ScenarioTiming
             nameof(FailureTimeout) => (timing with { FailureTimeout = time }, isTime, timeRule),
             nameof(AutopilotStateInterval) => (timing with { AutopilotStateInterval = time }, isTime, timeRule),
             nameof(AutopilotReconcileInterval) => (timing with { AutopilotReconcileInterval = time }, isTime, timeRule),
+            "retry_interval" => (timing with { RetryInterval = time }, isTime, timeRule),
+            "retry_join" =>
+                (timing with { RetryJoin = parts[1] }, !parts[1].Split(',').Contains(""), "must list servers with commas"),
             "raft_multiplier" => (timing with { RaftMultiplier = factor }, isFactor, $"must be from 1 to {MultiplierMax}"),
             _ => (timing with { LeaveOnTerminate = flag }, isFlag, "must be true or false"),
         };
@@ -109,7 +124,10 @@ internal sealed record ScenarioTiming
         Duration?[] times =
             [ElectionTimeout, HeartbeatInterval, FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval];
         string?[] ofNomad =
-            [RaftMultiplier?.ToString(CultureInfo.InvariantCulture), LeaveOnTerminate?.ToString().ToLowerInvariant()];
+        [
+            RaftMultiplier?.ToString(CultureInfo.InvariantCulture), LeaveOnTerminate?.ToString().ToLowerInvariant(), RetryJoin,
+            RetryInterval?.ToString(),
+        ];
         IEnumerable<(string Name, string? Value)> settings = product == Product.RaftSim
             ? _ofRaftSim.Zip(times.Select(static time => time?.ToString()))
             : _ofNomad.Zip(ofNomad);

@@ -22,7 +22,7 @@ internal enum GradeLevel : byte
 }
 
 /// <summary>Grades the runs of a question by the worst of them.</summary>
-/// <param name="runs">The stories; at least one.</param>
+/// <param name="runs">The stories; at least one. If they are in order, the worst is last.</param>
 internal sealed class Grade(IReadOnlyList<RunStory> runs)
 {
     /// <summary>The grade.</summary>
@@ -30,36 +30,60 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
     {
         _ when runs.All(static run => run.LostAt is not null || run.LosesData) => GradeLevel.Lost,
         _ when runs.Any(static run => !run.Survives) => GradeLevel.MayBeLost,
-        _ when runs.Any(IsWeakened) => GradeLevel.Weakened,
+        _ when runs.Any(static run => run.IsWeakened) => GradeLevel.Weakened,
         _ => Outage.Length > 0 ? GradeLevel.Outage : GradeLevel.Unharmed,
     };
 
     /// <summary>The grade as one word, for programs.</summary>
-    public string Word => FaultCounts.Kebab(Level.ToString());
+    public string Word => WordOf(Level);
 
     /// <summary>The least strength with which a run ends.</summary>
     public Strength After => Weakest.After;
 
-    /// <summary>The grade in a sentence.</summary>
+    /// <summary>The lowest real failure tolerance at any time of any run.</summary>
+    public int LowestTolerance => runs.Min(static run => run.Lowest.Tolerance);
+
+    /// <summary>The grade with its reason, and the low point if the cluster recovers from it.</summary>
     public string Headline => Level switch
     {
-        GradeLevel.Lost => "Lost.",
-        GradeLevel.MayBeLost => "May be lost.",
-        GradeLevel.Weakened => $"Survives weakened{(Outage.Length > 0 ? ", and" : "")}{Outage}: {Losses}.",
+        GradeLevel.Lost => $"Lost. In the end, {LossReason}.",
+        GradeLevel.MayBeLost => $"May be lost. In the worst run, {LossReason}.",
+        GradeLevel.Weakened => $"Survives weakened{(Outage.Length > 0 ? ", and" : "")}{Outage}: {Losses}.{LowPoint}",
+        _ when Outage.Length == 0 && LowPoint.Length > 0 => $"Recovers fully.{LowPoint}",
         _ => (Outage.Length > 0 ? $"Survives{Outage}" : "Unharmed")
-            + (After.Tolerance == 0 ? ", but still without failure tolerance." : "."),
+            + (After.Tolerance == 0 ? ", but still without failure tolerance." : $", with failure tolerance {After.Tolerance}.")
+            + LowPoint,
     };
 
-    private RunStory Weakest => runs.MinBy(static run => (!IsWeakened(run), run.After.Tolerance, run.After.Voters))!;
+    private string LossReason => runs.Last(static run => !run.Survives) switch
+    {
+        { LosesData: true } => "the servers that form a majority lack committed data",
+        { LostAt: null } => "a checker found a bug in RaftSim",
+        { After.Voters: var working, Voters.Count: var voters } when working <= voters / 2 =>
+            Invariant(
+                $"only {working} of {Voters(voters)} {(working == 1 ? "works" : "work")}, and a majority is {(voters / 2) + 1}"),
+        { Voters.Count: var voters } => Invariant($"no leader reaches a majority, {(voters / 2) + 1} of {Voters(voters)}"),
+    };
+
+    // The run that the verdict shows as the worst is the last one; another is named by its seed.
+    private string LowPoint => runs.Reverse().MinBy(static run => (run.Lowest.Tolerance, run.Lowest.Voters)) is { } low
+        && (low.Lowest.Tolerance < After.Tolerance || low.Lowest.Voters < After.Voters)
+            ? Invariant($" At the lowest point{(low.Lowest == runs[^1].Lowest ? "" : Invariant($" (seed {low.Seed})"))}: ")
+                + Invariant($"{Voters(low.Lowest.Voters, "working ")}, failure tolerance {low.Lowest.Tolerance}.")
+            : "";
+
+    private RunStory Weakest => runs.MinBy(static run => (!run.IsWeakened, run.After.Tolerance, run.After.Voters))!;
 
     private string Outage => runs.Max(static run => run.Standstill) is var longest && longest >= WriteWatch.Noticeable
         ? $" with an outage of up to {RunStory.Round(longest)}"
         : "";
 
-    private string Losses => (runs.All(IsWeakened) ? "" : "at worst, ")
-        + Invariant($"{After.Voters} working {(After.Voters == 1 ? "voter" : "voters")} (was {Weakest.Before.Voters}), ")
+    private string Losses => (runs.All(static run => run.IsWeakened) ? "" : "at worst, ")
+        + Invariant($"{Voters(After.Voters, "working ")} (was {Weakest.Before.Voters}), ")
         + Invariant($"failure tolerance {After.Tolerance} (was {Weakest.Before.Tolerance})");
 
-    private static bool IsWeakened(RunStory run) =>
-        run.After.Voters < run.Before.Voters || run.After.Tolerance < run.Before.Tolerance;
+    /// <summary>Returns a grade as one word.</summary>
+    public static string WordOf(GradeLevel level) => FaultCounts.Kebab(level.ToString());
+
+    private static string Voters(int count, string kind = "") => Invariant($"{count} {kind}{(count == 1 ? "voter" : "voters")}");
 }

@@ -129,7 +129,7 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
         if (stage.IsListedAsFailed(member.Number))
         {
             member.HasFailed = true;
-            string form = member.IsHealthy == false ? $"{Who} is reported as failed" : $"gossip marks {Who} as failed";
+            string form = member.IsHealthy == false ? $"{Who} is reported as failed" : $"the other servers declare {Who} failed";
             form = stage.IsListedAsLeft(member.Number) ? $"{Who} has left, but still count{Singular} as a member" : form;
             notes.Add(StoryEventKind.Failed, form, member.Number);
         }

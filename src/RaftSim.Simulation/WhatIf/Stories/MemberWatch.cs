@@ -97,9 +97,14 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
     /// <summary>Returns how strong the cluster really is while a server leads.</summary>
     public Strength StrengthOf(int? leader)
     {
-        StoryMember[] voters = Array.FindAll(All, static member => member.IsVoter);
-        int working = voters.Count(member => TroubleOf(member, leader) is Trouble.None or Trouble.SlowDisk);
-        return new(working, Math.Max(0, working - ((voters.Length / 2) + 1)));
+        (int voters, int working) = (0, 0);
+        foreach (StoryMember member in All)
+        {
+            voters += member.IsVoter ? 1 : 0;
+            working += member.IsVoter && TroubleOf(member, leader) is Trouble.None or Trouble.SlowDisk ? 1 : 0;
+        }
+
+        return new(working, Math.Max(0, working - ((voters / 2) + 1)));
     }
 
     /// <summary>Handles an event of a leader's autopilot.</summary>

@@ -68,6 +68,12 @@ public sealed record RunStory
     /// <summary>The strength at the end.</summary>
     internal Strength After { get; init; }
 
+    /// <summary>The fewest working voters and the lowest real failure tolerance at any time.</summary>
+    internal Strength Lowest { get; init; }
+
+    /// <summary>Whether the run ends with fewer working voters, or with less failure tolerance.</summary>
+    internal bool IsWeakened => After.Voters < Before.Voters || After.Tolerance < Before.Tolerance;
+
     /// <summary>The leader at the end; null for none.</summary>
     internal int? Leader { get; init; }
 

@@ -8,6 +8,9 @@ namespace RaftSim.Simulation.Stories;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoryLine(Duration At, StoryHealth Health, int FailureTolerance, string Text)
 {
+    /// <summary>How many voters may really fail afterwards. A cluster reports more until it has noticed a failure.</summary>
+    internal int RealTolerance { get; init; } = int.MaxValue;
+
     /// <summary>The events without times and amounts, to find repeated lines.</summary>
     internal string Key { get; init; } = "";
 

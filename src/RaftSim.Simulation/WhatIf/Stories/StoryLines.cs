@@ -13,9 +13,10 @@ internal static class StoryLines
     /// <summary>Returns the lines for the events.</summary>
     /// <param name="events">The events, in order of time.</param>
     /// <param name="nameOf">Returns the name of a server.</param>
-    /// <param name="reportAt">Returns what the cluster reports at a time.</param>
+    /// <param name="reportAt">Returns what the cluster reports at a time, and its real failure tolerance.</param>
     public static IReadOnlyList<StoryLine> Make(
-        IEnumerable<StoryEvent> events, Func<int, string> nameOf, Func<Duration, (StoryHealth Health, int Tolerance)> reportAt)
+        IEnumerable<StoryEvent> events, Func<int, string> nameOf,
+        Func<Duration, (StoryHealth Health, int Tolerance, int RealTolerance)> reportAt)
     {
         List<StoryLine> lines = [];
         StoryEvent[] all = [.. events];
@@ -36,12 +37,13 @@ internal static class StoryLines
             }
 
             StoryEvent[] told = Array.FindAll(all[from..to], static one => one.Form.Length > 0);
-            (StoryHealth health, int tolerance) = reportAt(told[^1].At);
+            (StoryHealth health, int tolerance, int real) = reportAt(told[^1].At);
             lines.Add(new(told[0].At, health, tolerance, Sentences(told, nameOf))
             {
                 Key = string.Join(' ', told.Select(static one => $"{(one.Key.Length > 0 ? one.Key : one.Form)} {one.Server}")
                     .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
                 Events = from..to,
+                RealTolerance = real,
             });
         }
 

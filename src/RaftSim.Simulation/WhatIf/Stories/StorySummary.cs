@@ -86,20 +86,22 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
             : $"between {RunStory.Round(times.Earliest)} and {RunStory.Round(times.Latest)}";
     }
 
-    private static string Waits(RunStory[] survivors)
+    private string Waits(RunStory[] survivors)
     {
         TimeRange waits = TimeRange.Of(survivors.Select(static run => RunStory.Round(run.Standstill)));
         bool isRepeated = Array.Exists(
             survivors, static run => run.Events.Count(static one => one.Kind == StoryEventKind.WritesStop) > 1);
+        RunStory longest = Enumerable.Reverse(survivors).MaxBy(static run => RunStory.Round(run.Standstill))!;
+        string worst = $"{waits.Latest} at worst"
+            + (ReferenceEquals(longest, runs[^1]) ? "" : string.Create(CultureInfo.InvariantCulture, $" (seed {longest.Seed})"));
+        string stop = isRepeated ? "writes stop more than once, and the longest outage lasts" : "writes stop for";
         return waits switch
         {
             { Latest.Nanos: 0 } => "writes do not stop",
-            _ when waits.Earliest == waits.Latest => $"writes stop for {Each(waits.Latest)}",
-            { Median.Nanos: 0 } => $"writes do not stop in the median run, and stop for {waits.Latest} at most",
-            _ => $"writes stop for {Each(waits.Median)} in the median run and for {waits.Latest} at most",
+            _ when waits.Earliest == waits.Latest => $"{stop} {waits.Latest}",
+            { Median.Nanos: 0 } => $"writes usually do not stop, and stop for {worst}",
+            _ => $"{stop} {waits.Median} in a typical run, and {worst}",
         };
-
-        string Each(Duration wait) => isRepeated ? $"up to {wait} at a time" : wait.ToString();
     }
 
     // Names servers only if they are the same in all of these runs.

@@ -21,6 +21,7 @@ internal sealed class StoryTeller
     private readonly HealthWatch _health;
     private readonly WriteWatch _writes;
     private readonly LaneWatch _lanes;
+    private readonly List<(Duration At, Strength Strength)> _strengths = [];
     private readonly List<string> _broken = [];
     private readonly SortedDictionary<int, Duration> _restarting = [];
     private Strength _before;
@@ -199,7 +200,8 @@ internal sealed class StoryTeller
         StoryEvent[] events = [.. _notes.Events.OrderBy(static one => one.At)];
         StoryReport[] reports = _health.Reports.Count > 0 ? [.. _health.Reports] : [default];
         IReadOnlyList<StoryLine> lines = StoryLines.Make(events, _stage.NameOf, at => ReportAt(reports, at));
-        StoryLine last = new(end, reports[^1].Health, reports[^1].Tolerance, $"End of the run: {state}.");
+        StoryLine last =
+            new(end, reports[^1].Health, reports[^1].Tolerance, $"End of the run: {state}.") { RealTolerance = after.Tolerance };
         return new RunStory
         {
             Seed = seed,
@@ -216,6 +218,9 @@ internal sealed class StoryTeller
             Lanes = _lanes.Changes,
             Before = _before,
             After = after,
+            Lowest = new(
+                _strengths.Select(static one => one.Strength.Voters).Append(after.Voters).Min(),
+                _strengths.Select(static one => one.Strength.Tolerance).Append(after.Tolerance).Min()),
             Leader = leader,
             Voters = [.. _members.All.Where(static member => member.IsVoter).Select(static member => member.Number)],
             NonVoters = [.. _members.All.Where(static member => !member.IsVoter).Select(static member => member.Number)],
@@ -229,10 +234,11 @@ internal sealed class StoryTeller
     }
 
     // The report of the first look at or after a time.
-    private static (StoryHealth Health, int Tolerance) ReportAt(StoryReport[] reports, Duration time)
+    private (StoryHealth Health, int Tolerance, int RealTolerance) ReportAt(StoryReport[] reports, Duration time)
     {
         StoryReport report = Array.FindLast(reports, report => report.At < time + Script.LookEvery);
-        return (report.Health, report.Tolerance);
+        Strength real = _strengths.FindLast(one => one.At < time + Script.LookEvery).Strength;
+        return (report.Health, report.Tolerance, real.Tolerance);
     }
 
     private static Duration TimeOf(StoryReport[] reports, Duration end, Func<StoryReport, bool> counts) => new(reports.Index()
@@ -257,6 +263,13 @@ internal sealed class StoryTeller
         _health.Look(leader);
         _writes.Look(leader);
         _lanes.Look(leader);
+
+        // A leader that is cut off from the majority says nothing about the strength of the others.
+        Strength strength = _members.StrengthOf(leader is int server && _members.SpareOf(server) >= 0 ? leader : null);
+        if (_strengths.Count == 0 || _strengths[^1].Strength != strength)
+        {
+            _strengths.Add((_stage.SinceStart, strength));
+        }
     }
 
     private void Did(int server, string does)

@@ -12,13 +12,16 @@ public sealed class WhatIfAnswer
     {
         ArgumentNullException.ThrowIfNull(stories);
 
-        // The verdict names the longest wait, so the worst run must be the one that shows it.
+        // The worst run must be the one that the grade describes.
         _fromBest =
         [
             .. stories.OrderBy(static story => story.Result.Violation is not null)
                 .ThenBy(static story => !story.Survives)
                 .ThenBy(static story => story.LosesData)
                 .ThenBy(static story => story.Broken.Count)
+                .ThenBy(static story => story.IsWeakened)
+                .ThenByDescending(static story => (story.After.Tolerance, story.After.Voters))
+                .ThenByDescending(static story => (story.Lowest.Tolerance, story.Lowest.Voters))
                 .ThenBy(static story => story.Lines[^1].Health == StoryHealth.NoLeader)
                 .ThenBy(static story => RunStory.Round(story.Standstill))
                 .ThenBy(static story => Seconds(story.Leaderless))
@@ -51,8 +54,8 @@ public sealed class WhatIfAnswer
     public int UsualCount { get; }
 
     /// <summary>
-    /// The worst: with a violation, a lost cluster, most unmet expectations, no leader in the end, the longest time without
-    /// writes, without a leader, and in which one more failure would have stopped the cluster, the longest way back to health.
+    /// The worst: with a violation, a lost cluster, most unmet expectations, the least strength at the end and at any time, no
+    /// leader in the end, the longest time without writes, without a leader, and without failure tolerance, the slowest recovery.
     /// </summary>
     public RunStory Worst => _fromBest[^1];
 

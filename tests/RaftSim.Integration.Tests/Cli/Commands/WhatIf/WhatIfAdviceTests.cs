@@ -44,7 +44,8 @@ public sealed class WhatIfAdviceTests : IDisposable
     {
         string text = await _shell.RunAsync("what-if --kill 2 --duration 20s --seeds 1..2");
         Assert.Matches(
-            @"(?s)^[^\n]+\nProduct: RaftSim\n\nLost\.\nThe cluster is lost in 2 of 2 runs[^\n]*\n\nThe most common.*\n\nAdvice\n"
+            @"(?s)^[^\n]+\nProduct: RaftSim\n\nLost\.[^\n]*\nThe cluster is lost in 2 of 2 runs[^\n]*\n\n"
+                + @"The most common.*\n\nAdvice\n"
                 + @"  Run 2 more servers, 5 in all\.\n    Cost: 2 more machines[^\n]*\n    Survives weakened[^\n]*\n"
                 + @"    [^\n]* --servers 5\n",
             text);

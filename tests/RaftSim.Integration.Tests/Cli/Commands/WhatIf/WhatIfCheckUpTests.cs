@@ -38,7 +38,8 @@ public sealed class WhatIfCheckUpTests : IDisposable
         const string Cluster = "--product nomad --servers 4 --server-stabilization-time 40s";
         (int Start, string Lines)[] plans =
         [
-            (90, "at 1s stop s0;at 90s restart s0;expect voters 4"), (1, "at 1s add 1;expect vote new"),
+            (90, "at 1s stop s0;at 90s restart s0;expect voters 4"),
+            (1, "timing retry_join=silent,silent,silent,s3;at 1s add 1;expect vote new"),
             (1, "at 1s stop s0;expect removed s0"), (1, "at 1s crash s0;at END crash s1"),
         ];
 

@@ -51,7 +51,7 @@ public sealed class WhatIfDoubtTests : IDisposable
         string text = await _shell.RunAsync($"what-if --from {api.Urls.Single()} --stop n3 --seed 1 --no-advice --save q.txt");
 
         Assert.StartsWith($"In doubt, and treated as down: {reason}.\n", text, StringComparison.Ordinal);
-        Assert.Contains("\nLost.\n", text, StringComparison.Ordinal);
+        Assert.Contains("\nLost. ", text, StringComparison.Ordinal);
         Assert.Equal("lost", (string?)(await _shell.JsonAsync("what-if q.txt --seed 1 --no-advice"))["Grade"]);
     }
 
@@ -67,6 +67,8 @@ public sealed class WhatIfDoubtTests : IDisposable
 
         JsonNode answer = await _shell.JsonAsync($"what-if --from {api.Urls.Single()} --stop n3 --seed 1 --duration 15s");
 
-        Assert.Equal(caveat, $"{answer["Caveat"]}".Split(" are up. ")[^1]);
+        Assert.Equal(caveat, $"{answer["Caveat"]}".Split(" are up. ")[^1].Split(" In the end")[0]);
+        bool isUncertain = caveat.Contains("Lost", StringComparison.Ordinal);
+        Assert.Equal((isUncertain ? "may-be-lost" : "weakened", !isUncertain), ($"{answer["Grade"]}", (bool)answer["Survives"]!));
     }
 }

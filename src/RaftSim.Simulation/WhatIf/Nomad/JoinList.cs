@@ -1,0 +1,44 @@
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Nomad;
+
+/// <summary>The addresses in Nomad's <c>retry_join</c>, which all servers share. Added servers follow at its end.</summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="founders">The number of initial servers.</param>
+internal sealed class JoinList(ScenarioCluster cluster, int founders)
+{
+    /// <summary>In place of a server's number: an address that never responds.</summary>
+    public const int Silent = -1;
+
+    private const int Auto = -2;
+
+    private readonly string[] _words =
+        cluster.Timing.RetryJoin?.Split(',') ?? [.. Enumerable.Range(0, founders).Select(cluster.NameOf)];
+
+    /// <summary>The first word that is no server and no keyword; null if there is none.</summary>
+    public string? Unknown => Array.Find(_words, word => Resolve(word) is null);
+
+    /// <summary>The most listed servers that a new one finds switched off, while all are replaced in turn.</summary>
+    public int ReplaceableCount =>
+        Math.Min(founders - 1, _words.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry >= 0));
+
+    /// <summary>The listed addresses that never respond, and come before any discovery.</summary>
+    public int SilentCount =>
+        _words.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry == Silent);
+
+    /// <summary>Returns the servers to try, in order.</summary>
+    /// <param name="running">The servers that are up.</param>
+    public int[] ToServers(IEnumerable<int> running) =>
+    [
+        .. _words.Select(Resolve).OfType<int>().SelectMany(entry => entry == Auto ? running : [entry]),
+        .. Enumerable.Range(founders, cluster.Added),
+    ];
+
+    private int? Resolve(string word)
+    {
+        int server = Enumerable.Range(0, founders).FirstOrDefault(one => Is(cluster.NameOf(one)), founders);
+        return server < founders ? server : Is(ScenarioTiming.SilentAddress) ? Silent : Is(ScenarioTiming.AutoJoin) ? Auto : null;
+
+        bool Is(string name) => string.Equals(name, word, StringComparison.OrdinalIgnoreCase);
+    }
+}
