@@ -90,8 +90,8 @@ internal sealed class PrometheusText : IDisposable
         return string.Create(
             CultureInfo.InvariantCulture,
             $"# HELP {name} Time since the leader's last contact with each voter, in milliseconds.\n# TYPE {name} summary\n"
-                + $"{name}_sum {figures.ContactSum}\n{name}_count {figures.ContactCount}\n"
-                + $"{Quantile(0.5)}{Quantile(0.9)}{Quantile(0.99)}");
+                + $"{name}_sum {figures.ContactSum}\n{name}_count {figures.ContactCount}\n")
+            + Quantile(0.5) + Quantile(0.9) + Quantile(0.99);
 
         string Quantile(double rank) =>
             string.Create(CultureInfo.InvariantCulture, $"{name}{{quantile=\"{rank}\"}} {ValueAt(rank)}\n");

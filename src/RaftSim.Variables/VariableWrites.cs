@@ -149,7 +149,7 @@ internal static class VariableWrites
     {
         byte[] query = VariableJson.Serializer.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
         FoundVariables found = VariableJson.Serializer.Read<FoundVariables>(await call.QueryAsync(query).ConfigureAwait(false));
-        Variable? current = found.Variables.FirstOrDefault();
+        Variable? current = found.Variables is [var stored, ..] ? stored : null;
         while (current is { Lock: null, Items.Count: > 0 })
         {
             SetVariable locking = new(acquire.Path, current.Items, current.Modified.Index, acquire.Terms.Id);

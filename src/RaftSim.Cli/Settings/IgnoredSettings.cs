@@ -10,7 +10,8 @@ internal static class IgnoredSettings
     /// <summary>Warns of those of the other command, and of those that another setting overrides.</summary>
     public static void WarnAtStart(SettingValues values, string command, IReadOnlyList<Setting> known)
     {
-        foreach (Setting other in KnownSettings.All.ExceptBy(known.Select(static one => one.Key), static one => one.Key))
+        foreach (Setting other in KnownSettings.All.ExceptBy(
+            known.Select(static one => one.Key), static one => one.Key, StringComparer.Ordinal))
         {
             values.WarnIgnored(other, $"\"raftsim {command}\" has no such setting");
         }

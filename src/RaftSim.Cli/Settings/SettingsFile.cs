@@ -25,7 +25,8 @@ internal static class SettingsFile
         if (!File.Exists(path))
         {
             EnumerationOptions anyCase = new() { MatchCasing = MatchCasing.CaseInsensitive, IgnoreInaccessible = true };
-            foreach (string other in Path.GetFileName(path) == file ? Directory.GetFiles(folder, file, anyCase) : [])
+            bool isPlainName = string.Equals(Path.GetFileName(path), file, StringComparison.Ordinal);
+            foreach (string other in isPlainName ? Directory.GetFiles(folder, file, anyCase) : [])
             {
                 warn($"{Path.GetFileName(other)} is not read: it must be a file named {file}");
             }

@@ -33,7 +33,8 @@ public sealed class ClientConnectionTests
     {
         int deletions = 0;
         using RawServer server = new((_, request) =>
-            request.StartsWith("GET", StringComparison.Ordinal) ? "200 {}" : ++deletions == 1 ? null : "409 {}");
+            (request.StartsWith("GET", StringComparison.Ordinal) ? 0 : ++deletions) switch { 0 => "200 {}", 1 => null,
+                _ => "409 {}" });
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = Quick.SafetyNet });
         await client.GetVariableAsync("a");
 
@@ -65,7 +66,7 @@ public sealed class ClientConnectionTests
 
         Assert.Equal(ClusterErrorKind.Unavailable, Assert.IsType<ClusterException>(call.Exception?.InnerException).Kind);
         Assert.Equal(asked, string.Concat(servers.Hosts));
-        return call;
+        return true;
     });
 
     [Fact]
@@ -83,7 +84,7 @@ public sealed class ClientConnectionTests
 
         Assert.False(first.IsCompleted);
         Assert.Equal(ClusterErrorKind.Unavailable, Assert.IsType<ClusterException>(second.Exception?.InnerException).Kind);
-        return second;
+        return true;
     });
 
     [Fact]

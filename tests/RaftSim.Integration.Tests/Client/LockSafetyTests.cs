@@ -90,7 +90,8 @@ public sealed class LockSafetyTests
             lock (prng)
             {
                 bool isSent = time.GetUtcNow() >= CutUntil && prng.Below(20) > 0;
-                for (int copies = isSent ? (prng.Below(10) == 0 ? 2 : 1) : 0; copies > 0; copies--)
+                int duplicates = isSent && prng.Below(10) == 0 ? 1 : 0;
+                for (int copies = isSent ? 1 + duplicates : 0; copies > 0; copies--)
                 {
                     TimeSpan delay = TimeSpan.FromMilliseconds(1 + (long)prng.Below(prng.Below(15) == 0 ? 9_500UL : 50));
                     bool isAnswered = prng.Below(20) > 0;
@@ -116,8 +117,9 @@ public sealed class LockSafetyTests
 
         private sealed class Handler(FaultyLink link) : HttpMessageHandler
         {
-            protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken token) =>
-                link.SendAsync(request, token);
+            protected override Task<HttpResponseMessage> SendAsync(
+                HttpRequestMessage request, CancellationToken cancellationToken) =>
+                link.SendAsync(request, cancellationToken);
         }
     }
 }

@@ -11,7 +11,8 @@ public sealed class PathDecodingTests
     {
         await using InProcess server =
             InProcess.Start(".", "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0".Split(' '));
-        string url = (await server.Out.WaitForAsync("http://")).Split(' ').Single(static word => word.StartsWith("http"));
+        string url = (await server.Out.WaitForAsync("http://")).Split(' ')
+            .Single(static word => word.StartsWith("http", StringComparison.Ordinal));
         await InProcess.EndAsync(0, ".", null, "var", "put", "-address", url, "app/admin/key", "k=v");
         using HttpClient client = new(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false });
         (string Path, bool IsFound)[] cases =

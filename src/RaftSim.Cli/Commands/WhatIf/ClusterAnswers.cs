@@ -89,7 +89,8 @@ internal sealed record ClusterAnswers
                 SignsOfLife signs = await SignsOfLife.AwaitAsync(HealthAfterAsync);
                 raft = await PeekAsync(RaftConfiguration.Path);
                 ApiReply? report = raft.Status is 500 ? null : await PeekAsync(ClusterHealth.Path);
-                if (report is null || LeaderOf(report.TryRead(ClusterHealth.Read)) == LeaderOf(first))
+                if (report is null
+                    || string.Equals(LeaderOf(report.TryRead(ClusterHealth.Read)), LeaderOf(first), StringComparison.Ordinal))
                 {
                     return (raft, report, report is null ? SignsOfLife.None : signs);
                 }

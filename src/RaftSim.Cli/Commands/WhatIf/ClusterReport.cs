@@ -119,7 +119,8 @@ internal sealed class ClusterReport
 
     // The default port of gossip may be left out. An IP address without a server may belong to a machine that is gone.
     private string WordOf(string address) => Servers
-        .FirstOrDefault(server => server.Member?.JoinAddress is { } own && (own == address || own == $"{address}:4648"))?.Name
+        .FirstOrDefault(server =>
+            ((string?[])[address, $"{address}:4648"]).Contains(server.Member?.JoinAddress, StringComparer.Ordinal))?.Name
         ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostWord(address));
 
     private string HostWord(string address) => Servers

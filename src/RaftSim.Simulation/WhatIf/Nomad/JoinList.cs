@@ -37,7 +37,13 @@ internal sealed class JoinList(ScenarioCluster cluster, int founders)
     private int? Resolve(string word)
     {
         int server = Enumerable.Range(0, founders).FirstOrDefault(one => Is(cluster.NameOf(one)), founders);
-        return server < founders ? server : Is(ScenarioTiming.SilentAddress) ? Silent : Is(ScenarioTiming.AutoJoin) ? Auto : null;
+        return server switch
+        {
+            _ when server < founders => server,
+            _ when Is(ScenarioTiming.SilentAddress) => Silent,
+            _ when Is(ScenarioTiming.AutoJoin) => Auto,
+            _ => null,
+        };
 
         bool Is(string name) => string.Equals(name, word, StringComparison.OrdinalIgnoreCase);
     }

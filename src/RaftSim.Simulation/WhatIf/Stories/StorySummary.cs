@@ -91,7 +91,7 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
         TimeRange waits = TimeRange.Of(survivors.Select(static run => RunStory.Round(run.Standstill)));
         bool isRepeated = Array.Exists(
             survivors, static run => run.Events.Count(static one => one.Kind == StoryEventKind.WritesStop) > 1);
-        RunStory longest = Enumerable.Reverse(survivors).MaxBy(static run => RunStory.Round(run.Standstill))!;
+        RunStory longest = survivors.AsEnumerable().Reverse().MaxBy(static run => RunStory.Round(run.Standstill))!;
         string worst = $"{waits.Latest} at worst"
             + (ReferenceEquals(longest, runs[^1]) ? "" : string.Create(CultureInfo.InvariantCulture, $" (seed {longest.Seed})"));
         string stop = isRepeated ? "writes stop more than once, and the longest outage lasts" : "writes stop for";

@@ -115,7 +115,8 @@ public sealed class SettingSourceTests : IDisposable
     {
         await using (InProcess first = Start("--data-dir=s1 --min-quorum=1"))
         {
-            string address = (await first.Out.WaitForAsync("http://")).Split(' ').Single(static one => one.StartsWith("http"));
+            string address = (await first.Out.WaitForAsync("http://")).Split(' ')
+                .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
             await InProcess.EndAsync(0, _folder.Path, null, "var", "put", "-address", address, "a", "k=v");
         }
 
@@ -128,7 +129,8 @@ public sealed class SettingSourceTests : IDisposable
     public async Task A_threshold_below_the_heartbeat_interval_is_reported_when_the_API_sets_it()
     {
         await using InProcess server = Start("--ephemeral --heartbeat-interval=150ms");
-        string address = (await server.Out.WaitForAsync("http://")).Split(' ').Single(static one => one.StartsWith("http"));
+        string address = (await server.Out.WaitForAsync("http://")).Split(' ')
+            .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
 
         await InProcess.EndAsync(
             0, _folder.Path, null, "operator", "autopilot", "set-config", "-address", address, "-last-contact-threshold=100ms");
