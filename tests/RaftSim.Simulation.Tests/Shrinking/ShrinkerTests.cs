@@ -108,6 +108,18 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
+    public void Steps_that_the_failure_does_not_need_are_dropped()
+    {
+        SimScenario script = SimScenario.Parse(
+            "for 20s\nat 3s pause s1 1s\nat 5s transfer leader s2\nat 6s slow-disk s0 3\n"
+            + "at 8s kill s0 s1\nat 15s expect leader\n");
+
+        ShrunkRun left = Assert.IsType<ShrunkRun>(new Shrinker(script).Shrink());
+
+        Assert.Equal(["kill", "expect"], left.Scenario.Steps.Select(static step => step.Verb));
+    }
+
+    [Fact]
     public void Shrinking_respects_its_run_limit_and_reports_progress()
     {
         List<ShrinkProgress> told = [];

@@ -1,3 +1,5 @@
+using RaftSim.Simulation.Scenarios;
+
 namespace RaftSim.Simulation.Shrinking;
 
 /// <summary>The progress of a shrinking.</summary>
@@ -23,6 +25,10 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     // While decisions are left out, the failure may come a little later.
     private static readonly Duration _slack = Duration.Seconds(2);
+
+    // Without one of these, a cluster may rightly miss an expectation.
+    private static readonly string[] _repairs =
+        ["restart", "heal", "remove-dead", "mend-link", "free-bulk", "free-disk", "autopilot"];
 
     private string _checker = "";
     private ShrunkRun? _best;
@@ -63,6 +69,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
             {
                 before = Left;
                 Shorten();
+                DropSteps();
                 Calm();
                 Reduce(DecisionKind.Strike);
                 SplitAmbushes();
@@ -79,7 +86,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         return Finish();
     }
 
-    private int Left => _best!.Decisions.Count;
+    private int Left => _best!.Decisions.Count + _best.Scenario.Steps.Count;
 
     private bool IsOver => _runs >= RunsMax || IsCancelled?.Invoke() == true;
 
@@ -96,6 +103,22 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         foreach (FaultKind kind in FaultCounts.Kinds)
         {
             TryWithout(decision => decision.Fault == kind && decision.Kind != DecisionKind.Request);
+        }
+    }
+
+    // Leaves out the lines of a script, one at a time. A missed expectation must stay the same one, with the same explanation.
+    private void DropSteps()
+    {
+        bool isExpectation = string.Equals(_checker, ScenarioVerb.Name, StringComparison.Ordinal);
+        foreach (ScenarioStep step in _best!.Scenario.Steps.Reverse())
+        {
+            SimScenario without = _best.Scenario with { Steps = [.. _best.Scenario.Steps.Where(other => other != step)] };
+            if (without.Steps.Count < _best.Scenario.Steps.Count && step.Verb is not ("expect" or "add")
+                && !(isExpectation && _repairs.Contains(step.Verb, StringComparer.Ordinal))
+                && SimScenario.TryParse(without.ToString(), out _, out _))
+            {
+                Try(without, isExpectation ? _best.Result.Violation!.Explanation : null);
+            }
         }
     }
 
@@ -199,19 +222,19 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     private bool TryWithout(Func<Decision, bool> isGone)
     {
         Decision[] left = [.. Kept.Where(decision => !isGone(decision))];
-        if (left.Length == Left)
+        if (left.Length == _best!.Decisions.Count)
         {
             return false;
         }
 
-        bool asksAll = _best!.Scenario.Only!.Contains(Decision.EveryRequest)
+        bool asksAll = _best.Scenario.Only!.Contains(Decision.EveryRequest)
             && left.Count(decision => decision.Kind == DecisionKind.Request) == Of(DecisionKind.Request).Length;
         return TryOnly(asksAll ? [.. left, Decision.EveryRequest] : left);
     }
 
     private bool TryOnly(Decision[] only) => Try(_best!.Scenario with { Only = only });
 
-    private bool Try(SimScenario candidate)
+    private bool Try(SimScenario candidate, string? explanation = null)
     {
         if (IsOver)
         {
@@ -219,7 +242,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         ShrunkRun run = Run(candidate);
-        if (!Fails(run))
+        if (!Fails(run) || explanation?.Equals(run.Result.Violation!.Explanation, StringComparison.Ordinal) == false)
         {
             return false;
         }
@@ -247,7 +270,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         DecisionLog log = new();
         SimulationResult result = tried.Run(decisions: log, adjust: adjust);
         _runs++;
-        Progress?.Invoke(new ShrinkProgress(_runs, _best is null ? log.Entries.Count : Left, tried.Duration));
+        Progress?.Invoke(new ShrinkProgress(_runs, _best?.Decisions.Count ?? log.Entries.Count, tried.Duration));
         return new ShrunkRun(tried, result, log.Entries, adjust) { Parts = log.Parts };
     }
 }
