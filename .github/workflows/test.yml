@@ -9,6 +9,16 @@ permissions:
   contents: read
 
 jobs:
+  analyzers:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+      - run: dotnet build RaftSim.sln -p:Lint=true
+
   test:
     strategy:
       fail-fast: false
