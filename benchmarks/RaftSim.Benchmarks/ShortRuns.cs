@@ -17,12 +17,14 @@ internal sealed class ShortRuns : ManualConfig
 {
     public ShortRuns()
     {
-        AddJob(Job.Default.WithToolchain(InProcessEmitToolchain.Instance).WithWarmupCount(5).WithIterationCount(15));
+        // A mutator changes the job that the command line names, and adds none.
+        AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
+        AddJob(Job.Default.WithToolchain(InProcessEmitToolchain.Instance).AsMutator());
         AddValidator(JitOptimizationsValidator.FailOnError);
         AddDiagnoser(new MemoryDiagnoser(new MemoryDiagnoserConfig(displayGenColumns: false)));
         AddColumnProvider(DefaultColumnProviders.Instance);
         AddColumn(StatisticColumn.Median, new PerSecondColumn());
-        HideColumns(Column.Error, Column.StdDev, Column.RatioSD);
+        HideColumns(Column.StdDev);
         AddLogger(ConsoleLogger.Default);
         AddExporter(MarkdownExporter.GitHub);
     }

@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// A consensus engine on which servers can run instead of the built-in one. See <see cref="RaftServerOptions.Engine"/>
-/// and tests/RaftSim.TestUtilities/Conformance/README.md.
+/// and docs/EXTENDING.md.
 /// </summary>
 public interface IRaftEngine
 {

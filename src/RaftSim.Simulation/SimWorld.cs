@@ -524,13 +524,15 @@ public sealed class SimWorld
     /// </param>
     public void ResetLink(int one, int other) => Links.ResetLink(one, other);
 
-    /// <summary>Splits the network: the given servers on one side, all others on the other.</summary>
+    /// <summary>Splits the network: the given servers on one side, all others on the other. It ends an earlier split.</summary>
     public void Partition(params ReadOnlySpan<int> side) => Links.Partition(side);
 
     /// <summary>Stops all messages from <paramref name="from"/> to <paramref name="to"/>.</summary>
     public void Block(int from, int to) => Links.Block(from, to);
 
-    /// <summary>Cuts one server off from all others.</summary>
+    /// <summary>
+    /// Cuts one server off from all others. This ends an earlier split or isolation; use <see cref="CutLink"/> to add them up.
+    /// </summary>
     public void Isolate(int server) => Links.Isolate(server);
 
     /// <summary>Ends every split, block and slowdown of the network.</summary>

@@ -1,66 +1,47 @@
-using RaftSim.Conformance;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Simulation.Tests;
 
 /// <summary>Tests that the simulated network meets the contract of a transport when it passes messages on as objects.</summary>
-public sealed class SimTransportTests : TransportConformance
-{
-    protected override TransportHarness Create() => new SimTransportHarness(encodes: false);
-}
+public sealed class SimTransportTests() : SimTransportConformance(encodes: false);
 
 /// <summary>Tests that the simulated network meets the contract of a transport when it encodes messages as bytes.</summary>
-public sealed class EncodingSimTransportTests : TransportConformance
-{
-    protected override TransportHarness Create() => new SimTransportHarness(encodes: true);
-}
+public sealed class EncodingSimTransportTests() : SimTransportConformance(encodes: true);
 
 /// <summary>A calm simulated network with addresses for a few servers.</summary>
-internal sealed class SimTransportHarness : TransportHarness
+public abstract class SimTransportConformance : TransportConformance
 {
     private const int Places = 10;
     private const long Limit = 60_000_000_000;
 
     private readonly Timeline _timeline = new(new EventHeap());
+    private readonly ServerAddress[] _addresses =
+        [.. Enumerable.Range(0, Places).Select(static i => new ServerAddress($"s{i}:1"))];
+    private readonly Action<Envelope>?[] _listening = new Action<Envelope>?[Places];
     private readonly SimNetwork _network;
-    private readonly TransportEndpoint?[] _listening = new TransportEndpoint?[Places];
     private int _taken;
 
-    public SimTransportHarness(bool encodes) => _network = new SimNetwork(
-        _timeline, seed: 11, [.. Enumerable.Range(0, Places).Select(Address)], new FaultCounts())
+    protected SimTransportConformance(bool encodes) =>
+        _network = new(_timeline, seed: 11, _addresses, new FaultCounts()) { EncodesMessages = encodes };
+
+    protected override bool RunsInRealTime => false;
+
+    protected override ServerAddress NewAddress() => _addresses[_taken++];
+
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received)
     {
-        EncodesMessages = encodes,
-    };
-
-    public override bool FeelsStuckReceivers => false;
-
-    public override ServerAddress Nowhere { get; } = new("nowhere:1");
-
-    public override Task OpenAsync(TransportEndpoint endpoint)
-    {
-        if (endpoint.Address.IsNone)
-        {
-            endpoint.Address = Address(_taken++);
-        }
-
-        int place = Enumerable.Range(0, Places).First(place => Address(place) == endpoint.Address);
-        endpoint.Transport = _network.Transport(place);
-        _listening[place] = endpoint;
-        return Task.CompletedTask;
+        int place = Array.IndexOf(_addresses, address);
+        _listening[place] = received;
+        return new Port(_network.Transport(place), () => _listening[place] = null);
     }
 
-    public override Task CloseAsync(TransportEndpoint endpoint)
-    {
-        _listening[Array.IndexOf(_listening, endpoint)] = null;
-        return Task.CompletedTask;
-    }
-
-    public override Task<bool> RunUntilAsync(Func<bool> condition, Action? meanwhile = null)
+    protected override Task<bool> RunUntilAsync(Func<bool> condition, Action? retry = null)
     {
         long until = _timeline.Now + Limit;
         while (!condition())
         {
-            meanwhile?.Invoke();
+            retry?.Invoke();
             if (!_timeline.TryAdvance(until, out SimEvent next))
             {
                 return Task.FromResult(condition());
@@ -68,14 +49,17 @@ internal sealed class SimTransportHarness : TransportHarness
 
             if (_network.TryReceive(next.Slot, out _, out Envelope envelope))
             {
-                _listening[next.Server]?.Accept(envelope);
+                _listening[next.Server]?.Invoke(envelope);
             }
         }
 
         return Task.FromResult(true);
     }
 
-    public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    private sealed class Port(ITransport transport, Action close) : ITransport, IDisposable
+    {
+        public bool TrySend(in Envelope envelope) => transport.TrySend(envelope);
 
-    private static ServerAddress Address(int place) => new($"s{place}:1");
+        public void Dispose() => close();
+    }
 }

@@ -1,7 +1,6 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>What autopilot wants to do with a server.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AutopilotActionKind : byte
 {
     /// <summary>Give a non-voter a vote.</summary>
@@ -26,7 +25,6 @@ public enum AutopilotActionKind : byte
 /// <param name="Server">The server to do it to.</param>
 /// <param name="Name">The server's member name; empty if not known.</param>
 /// <param name="Reason">The human-readable reason.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerId Server, string Name, string Reason)
 {
     internal AutopilotAction(AutopilotActionKind kind, ServerId server, string name, Why why)

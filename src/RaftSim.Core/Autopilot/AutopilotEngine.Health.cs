@@ -87,7 +87,7 @@ public static partial class AutopilotEngine
             HealthVerdict.Healthy => "alive, in contact and up to date",
             HealthVerdict.NotAlive => $"it is marked as {StatusText(server.Server.NodeStatus)}",
             HealthVerdict.StateDiffers => stats.Divergence.Text,
-            HealthVerdict.NoReference => "the leader's last log index is unknown",
+            HealthVerdict.NoReference => $"the leader's last log {(index == LogIndex.Zero ? "index" : "term")} is unknown",
             HealthVerdict.NoReport => "it has not reported yet",
             HealthVerdict.NeverContacted => "never contacted by the leader",
             HealthVerdict.LastContactTooOld => $"last contact {stats.LastContact.RoundedAgainst(config.LastContactThreshold)} "

@@ -91,7 +91,9 @@ public sealed record AutopilotServer
     /// <summary>The Raft address.</summary>
     public ServerAddress Address { get; init; }
 
-    /// <summary>How membership sees the server.</summary>
+    /// <summary>
+    /// How membership sees the server. Always set it: pruning treats every value but alive as dead, the default too.
+    /// </summary>
     public NodeStatus NodeStatus { get; init; }
 
     /// <summary>The build version, without a prefix.</summary>

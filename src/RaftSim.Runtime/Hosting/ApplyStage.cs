@@ -61,6 +61,9 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>Whether this server leads in a term.</summary>
     public Func<Term, bool> LeadsIn { get; init; } = static _ => false;
 
+    /// <inheritdoc cref="RaftServerOptions.ApplyObserver"/>
+    public IApplyObserver? Observer { get; init; }
+
     /// <summary>Records durations.</summary>
     public ServerMetrics? Metrics { get; init; }
 
@@ -191,22 +194,35 @@ internal sealed class ApplyStage : IApplyStage
                 return;
             }
 
-            if (job.Question is { } number)
+            Observer?.Gate.Enter();
+            try
             {
-                Answer(number, job.Query!);
+                CarryOut(job);
             }
-            else if (job.Poll is { } poll)
+            finally
             {
-                _checksums = _runner.PollChecksums(poll);
+                Observer?.Gate.Exit();
             }
-            else if (job.Snapshot.Number > 0)
-            {
-                CarryOut(job.Snapshot);
-            }
-            else
-            {
-                Apply(job.Entries.Span, job.Through);
-            }
+        }
+    }
+
+    private void CarryOut(in Job job)
+    {
+        if (job.Question is { } number)
+        {
+            Answer(number, job.Query!);
+        }
+        else if (job.Poll is { } poll)
+        {
+            _checksums = _runner.PollChecksums(poll);
+        }
+        else if (job.Snapshot.Number > 0)
+        {
+            CarryOut(job.Snapshot);
+        }
+        else
+        {
+            Apply(job.Entries.Span, job.Through);
         }
     }
 
@@ -222,6 +238,7 @@ internal sealed class ApplyStage : IApplyStage
             }
 
             results[i] = _runner.Apply(entries[i]);
+            Observer?.Applied(entries[i], results[i]);
 
             // Only the leader's refusal ends a restore. Another server, or a replay, must follow what is committed.
             if (entries[i].Restore is { Verb: < RestoreVerb.Commit } && results[i].Outcome == ApplyOutcome.Applied

@@ -347,7 +347,7 @@ public sealed class RaftServerOptions
             problems.Add("Transport: must be TCP for TLS between servers; turn Rpc off if yours is secure");
         }
 
-        if (Transport is null)
+        if (Transport is null || SharesHttpPort)
         {
             problems.AddRange(Bind is null ? [] : ToTcpOptions().Problems());
             CheckAddress(nameof(Address), Address, "must be HOST:PORT");
@@ -384,6 +384,12 @@ public sealed class RaftServerOptions
 
     /// <inheritdoc cref="TcpTransportOptions.SystemTime"/>
     internal TimeProvider SystemTime { get; set; } = TimeProvider.System;
+
+    /// <summary>Whether other servers connect to the program's web server.</summary>
+    internal bool SharesHttpPort { get; set; }
+
+    /// <summary>Watches the state machine in a fault test; otherwise <see langword="null"/>.</summary>
+    internal IApplyObserver? ApplyObserver { get; set; }
 
     /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
     internal bool RefusesForeignCommands

@@ -46,6 +46,12 @@ internal sealed class RaftServerService(
             await transfer.WaitAsync(options.Value.ElectionTimeout.ToTimeSpan(), options.Value.SystemTime, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        // The web server stops first, and would wait for the connections of the other servers until its shutdown timeout.
+        if (options.Value.SharesHttpPort)
+        {
+            await server.StopAsync(CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     // The stop has time limits of its own. Other services may have used up that of the host, which is no failure of the server.

@@ -251,6 +251,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
+            Observer = _options.ApplyObserver,
             LeadsIn = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
             Folder = _stateMachine is IDiskStateMachine ? _parts.CreateStateFolder() : "",
@@ -263,7 +264,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             ServerLog.OnlyInMemory(_logger, Name);
         }
 
-        if (_transport is TcpTransport { Certificates: null } open)
+        if (_transport is TcpTransport { Certificates: null, UsesWebSockets: false } open)
         {
             ServerLog.WarnIfOpen(_eventLogger, Name, open.BoundEndPoint, "TLS (RaftServerOptions.Tls)");
         }

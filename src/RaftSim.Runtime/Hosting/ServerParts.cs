@@ -47,7 +47,13 @@ internal sealed record ServerParts(
     {
         if (options.Transport is not null)
         {
-            return (options.Transport(received), options.Address);
+            ITransport custom = options.Transport(received);
+            if (custom is TcpTransport { UsesWebSockets: true } webSockets && options.Engine is null)
+            {
+                webSockets.HoldUntilFlush();
+            }
+
+            return (custom, options.Address);
         }
 
         TcpTransportOptions settings = options.ToTcpOptions();

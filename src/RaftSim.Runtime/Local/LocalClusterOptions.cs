@@ -19,7 +19,10 @@ public sealed record LocalClusterOptions
     /// <summary>Where the server of a position (from 0) listens. Default: 127.0.0.1, ports that the system chooses.</summary>
     public Func<int, IPEndPoint> Bind { get; init; } = _ => new IPEndPoint(IPAddress.Loopback, 0);
 
-    /// <summary>Changes the settings of each server; name, folder, address and peers are set already. Default: nothing.</summary>
+    /// <summary>
+    /// Changes the settings of each server; name, folder and <see cref="RaftServerOptions.Bind"/> are set already. Leave the
+    /// peers empty: the cluster lists all its servers when it starts. Default: nothing.
+    /// </summary>
     public Action<RaftServerOptions>? Configure { get; init; }
 
     /// <summary>

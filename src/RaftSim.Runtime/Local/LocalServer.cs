@@ -143,7 +143,7 @@ public sealed partial class LocalServer : IOperator
 
             _opened = OpenTransport.Of(Options, _cluster.Loggers);
             Options.Address = _opened.Address;
-            if (_opened.Transport is TcpTransport tcp)
+            if (_opened.Transport is TcpTransport { UsesWebSockets: false } tcp)
             {
                 // Started again, it has to be where it was.
                 Options.Bind = tcp.BoundEndPoint;

@@ -5,12 +5,9 @@ using System.Security.Cryptography;
 
 namespace RaftSim.Runtime;
 
-/// <summary>
-/// A connection between two servers, with or without TLS. One thread may read while another one encodes. Errors of TLS
-/// appear as <see cref="SocketException"/>, as those of the socket do.
-/// </summary>
+/// <summary>A TCP connection, with or without TLS.</summary>
 /// <param name="socket">The connected socket.</param>
-internal sealed class TcpChannel(Socket socket)
+internal sealed class TcpChannel(Socket socket) : TransportChannel
 {
     /// <summary>The first byte of every TLS connection: a record of the handshake. Source: RFC 8446, section 5.1.</summary>
     public const byte TlsHandshake = 22;
@@ -21,11 +18,7 @@ internal sealed class TcpChannel(Socket socket)
     /// <summary>The connected socket.</summary>
     public Socket Socket => socket;
 
-    /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
-    public System.Net.IPAddress? DialedAddress { get; init; }
-
-    /// <summary>Whether the connection uses TLS.</summary>
-    public bool IsSecure => _tls is not null;
+    public override bool IsSecure => _tls is not null;
 
     /// <summary>
     /// Waits for data in place of the runtime, until it is set to <see langword="null"/>. Each wait may continue on its
@@ -61,8 +54,7 @@ internal sealed class TcpChannel(Socket socket)
     public Task OfferTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => SecureAsync(
         (tls, refused) => tls.AuthenticateAsClientAsync(certificates.OfDialer(refused), cancellation));
 
-    /// <summary>Receives data; 0 at the end of the connection.</summary>
-    public async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
+    public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
         if (_tls is not null)
         {
@@ -106,8 +98,7 @@ internal sealed class TcpChannel(Socket socket)
         }
     }
 
-    /// <summary>Sends a short message of the handshake.</summary>
-    public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    public override async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
         if (_tls is null)
         {
@@ -125,11 +116,46 @@ internal sealed class TcpChannel(Socket socket)
         }
     }
 
-    /// <summary>
-    /// Returns the bytes to send over the socket for some data. They are valid until the next call. After the first call,
-    /// nothing else may send.
-    /// </summary>
-    public ReadOnlyMemory<byte> Encode(ReadOnlyMemory<byte> data)
+    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
+    {
+        ReadOnlyMemory<byte> rest = Encode(frames);
+        SocketError error = SocketError.Success;
+        while (!rest.IsEmpty && error == SocketError.Success)
+        {
+            rest = rest[socket.Send(rest.Span, SocketFlags.None, out error)..];
+        }
+
+        if (error is not (SocketError.Success or SocketError.WouldBlock))
+        {
+            throw new SocketException((int)error);
+        }
+
+        while (!rest.IsEmpty)
+        {
+            using CancellationTokenSource late = new(timeout, time);
+            rest = rest[await socket.SendAsync(rest[..Math.Min(rest.Length, ChunkBytes)], late.Token).ConfigureAwait(false)..];
+        }
+    }
+
+    public override Stream ToStream(Action? disposed = null)
+    {
+        if (_tls is null)
+        {
+            return disposed is null ? new NetworkStream(socket, ownsSocket: true) : new BorrowedStream(socket, disposed);
+        }
+
+        _wire!.Disposed = disposed ?? (() => TcpSockets.Close(socket));
+        return _tls;
+    }
+
+    public override void Close()
+    {
+        TcpSockets.Close(socket);
+        _tls?.Dispose();
+    }
+
+    // Returns the bytes to send for some data, which are valid until the next call. After the first call, nothing else may send.
+    private ReadOnlyMemory<byte> Encode(ReadOnlyMemory<byte> data)
     {
         if (_tls is null)
         {
@@ -149,31 +175,6 @@ internal sealed class TcpChannel(Socket socket)
             throw new ObjectDisposedException("the connection has ended", fault);
         }
     }
-
-    /// <summary>Returns the connection as a stream.</summary>
-    /// <param name="disposed">
-    /// Called when the stream is disposed; <see langword="null"/> if that closes the connection.
-    /// </param>
-    public Stream ToStream(Action? disposed = null)
-    {
-        if (_tls is null)
-        {
-            return disposed is null ? new NetworkStream(socket, ownsSocket: true) : new BorrowedStream(socket, disposed);
-        }
-
-        _wire!.Disposed = disposed ?? (() => TcpSockets.Close(socket));
-        return _tls;
-    }
-
-    /// <summary>Ends the connection immediately, and wakes a thread that reads from it.</summary>
-    public void Close()
-    {
-        TcpSockets.Close(socket);
-        _tls?.Dispose();
-    }
-
-    private static SocketException Broken(IOException fault) => fault.InnerException as SocketException
-        ?? new SocketException((int)SocketError.ConnectionReset, fault.GetBaseException().Message);
 
     private async Task SecureAsync(Func<SslStream, Action<string>, Task> authenticate)
     {

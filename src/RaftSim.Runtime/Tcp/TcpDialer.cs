@@ -5,8 +5,9 @@ namespace RaftSim.Runtime;
 
 /// <summary>Makes connections to one server, which may have several addresses.</summary>
 /// <param name="owner">The transport, for its options and its clock.</param>
-/// <param name="routes">The addresses of the server.</param>
-internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
+/// <param name="name">The server's address, as it appears in envelopes.</param>
+/// <param name="routes">The IP addresses of that name.</param>
+internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoutes routes)
 {
     // An address gets at least a quarter of the time. If some addresses were not tried, the next attempt begins with
     // them.
@@ -21,7 +22,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
     /// </summary>
     /// <param name="purpose">The purpose of the connection, as defined by <see cref="TcpHandshake"/>.</param>
     /// <param name="closing">Ends the attempt.</param>
-    public async Task<TcpChannel> ConnectAsync(string purpose, CancellationToken closing)
+    public async Task<TransportChannel> ConnectAsync(string purpose, CancellationToken closing)
     {
         using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, owner.Time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closing);
@@ -35,7 +36,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
         }
     }
 
-    private async Task<TcpChannel> TryAllAsync(string purpose, CancellationToken cancellation)
+    private async Task<TransportChannel> TryAllAsync(string purpose, CancellationToken cancellation)
     {
         long start = owner.Time.GetTimestamp();
         TimeSpan leastShare = owner.Options.ConnectTimeout / AddressesAtOnce;
@@ -57,7 +58,7 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
             TimeSpan share = fairShare > leastShare ? fairShare : leastShare;
             try
             {
-                TcpChannel channel = await ConnectAsync(candidate, purpose, share, cancellation).ConfigureAwait(false);
+                TransportChannel channel = await ConnectAsync(candidate, purpose, share, cancellation).ConfigureAwait(false);
                 routes.Prefer(candidate);
                 return channel;
             }
@@ -82,38 +83,49 @@ internal sealed class TcpDialer(TcpTransport owner, TcpRoutes routes)
                 refusals == reasons.Count ? refusal : null);
     }
 
-    private async Task<TcpChannel> ConnectAsync(
+    private async Task<TransportChannel> ConnectAsync(
         IPEndPoint candidate, string purpose, TimeSpan share, CancellationToken cancellation)
     {
         using CancellationTokenSource timeout = new(share, owner.Time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            TcpChannel channel = await OpenAsync(candidate, purpose, owner.Certificates, either.Token).ConfigureAwait(false);
+            TransportChannel channel =
+                await OpenAsync(candidate, purpose, owner.Certificates, either.Token).ConfigureAwait(false);
             NoteTls(candidate, isMissing: false);
             return channel;
         }
         catch (TcpHandshakeException fault) when (fault.IsWithoutTls && owner.Certificates is { Options.RpcUpgradeMode: true })
         {
-            TcpChannel channel = await OpenAsync(candidate, purpose, certificates: null, either.Token).ConfigureAwait(false);
+            TransportChannel channel =
+                await OpenAsync(candidate, purpose, certificates: null, either.Token).ConfigureAwait(false);
             NoteTls(candidate, isMissing: true);
             return channel;
         }
     }
 
-    private async Task<TcpChannel> OpenAsync(
+    private async Task<TransportChannel> OpenAsync(
         IPEndPoint candidate, string purpose, TlsCertificates? certificates, CancellationToken cancellation)
     {
         Socket socket = new(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        TcpChannel channel = new(socket) { DialedAddress = candidate.Address };
+        TcpChannel tcp = new(socket) { DialedAddress = candidate.Address };
+        TransportChannel channel = tcp;
         try
         {
             TcpSockets.Prepare(socket, owner.Options.WriteTimeout);
             TcpSockets.ReportRefusalAtOnce(socket);
             await socket.ConnectAsync(candidate, cancellation).ConfigureAwait(false);
-            if (certificates is not null)
+            if (owner.Options.UpgradeToWebSocket is { } upgrade)
             {
-                await channel.OfferTlsAsync(certificates, cancellation).ConfigureAwait(false);
+                NetworkStream stream = new(socket, ownsSocket: true);
+                channel = new WebSocketChannel(new(await upgrade(stream, name, cancellation).ConfigureAwait(false)))
+                {
+                    DialedAddress = candidate.Address,
+                };
+            }
+            else if (certificates is not null)
+            {
+                await tcp.OfferTlsAsync(certificates, cancellation).ConfigureAwait(false);
             }
 
             await TcpHandshake.IntroduceAsync(channel, purpose, cancellation).ConfigureAwait(false);

@@ -30,7 +30,7 @@ internal static class TcpHandshake
     /// Introduces this server on a connection that it made. Throws <see cref="TcpHandshakeException"/> when it is
     /// refused.
     /// </summary>
-    public static async Task IntroduceAsync(TcpChannel channel, string purpose, CancellationToken cancellation)
+    public static async Task IntroduceAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
     {
         string[]? words;
         try
@@ -79,7 +79,7 @@ internal static class TcpHandshake
     /// <param name="cancellation">Ends the wait.</param>
     /// <returns>The lane of the connection; <see langword="null"/> for a stream.</returns>
     public static async Task<Lane?> ReceiveAsync(
-        TcpChannel channel, bool takesStreams, bool needsTls, CancellationToken cancellation)
+        TransportChannel channel, bool takesStreams, bool needsTls, CancellationToken cancellation)
     {
         string[]? words = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
         if (words is not [Magic, string version, string laneName])
@@ -118,12 +118,12 @@ internal static class TcpHandshake
     private static bool IsOurs(string version) => string.Equals(version, Version, StringComparison.Ordinal);
 
     private static ValueTask SendLineAsync(
-        TcpChannel channel, string word, CancellationToken cancellation, string version = Version) =>
+        TransportChannel channel, string word, CancellationToken cancellation, string version = Version) =>
         channel.SendAsync(Encoding.ASCII.GetBytes($"{Magic} {version} {word}\n"), cancellation);
 
     // Each side sends only one line before the other has answered. Returns null when the other side closed the
     // connection without sending anything.
-    private static async Task<string[]?> ReadLineAsync(TcpChannel channel, CancellationToken cancellation)
+    private static async Task<string[]?> ReadLineAsync(TransportChannel channel, CancellationToken cancellation)
     {
         byte[] line = new byte[LineBytesMax];
         int length = 0;

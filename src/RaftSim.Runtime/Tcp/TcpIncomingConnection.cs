@@ -12,7 +12,7 @@ namespace RaftSim.Runtime;
 internal sealed class TcpIncomingConnection
 {
     private readonly TcpTransport _owner;
-    private readonly TcpChannel _channel;
+    private readonly TransportChannel _channel;
     private readonly TcpFrameMemory.Share _memory;
     private readonly TcpFrameReader _reader;
     private readonly TcpProgress _progress;
@@ -21,16 +21,16 @@ internal sealed class TcpIncomingConnection
     private int _isDismissed;
     private volatile bool _isStream;
 
-    public TcpIncomingConnection(TcpTransport owner, Socket socket, long number)
+    public TcpIncomingConnection(TcpTransport owner, TransportChannel channel, string remote, long number)
     {
         _owner = owner;
-        _channel = new(socket);
+        _channel = channel;
         _memory = owner.FrameMemory.NewShare(
             () => Dismiss(TcpRefusal.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
         _progress = new(owner.Time.GetTimestamp());
         Number = number;
-        Remote = RemoteOf(socket);
+        Remote = remote;
     }
 
     /// <summary>The other end's address, human-readable.</summary>
@@ -63,9 +63,9 @@ internal sealed class TcpIncomingConnection
                 return;
             }
 
-            if (lane != Lane.Datagram && _owner.TryTakeReaderThread())
+            if (lane != Lane.Datagram && _channel is TcpChannel tcp && _owner.TryTakeReaderThread())
             {
-                await ReadOnThreadAsync(lane).ConfigureAwait(false);
+                await ReadOnThreadAsync(tcp, lane).ConfigureAwait(false);
             }
             else
             {
@@ -131,18 +131,6 @@ internal sealed class TcpIncomingConnection
         }
     }
 
-    private static string RemoteOf(Socket socket)
-    {
-        try
-        {
-            return socket.RemoteEndPoint?.ToString() ?? "";
-        }
-        catch (SocketException)
-        {
-            return "a connection that closed immediately";
-        }
-    }
-
     // The connection keeps its place among the others until the new owner disposes the stream.
     private async Task HandOverAsync()
     {
@@ -158,8 +146,12 @@ internal sealed class TcpIncomingConnection
     // the connection has ended.
     private async Task<Lane?> GreetAsync()
     {
-        _channel.Greeter = _owner.Greeter;
-        TcpSockets.Prepare(_channel.Socket, _owner.Options.WriteTimeout);
+        if (_channel is TcpChannel tcp)
+        {
+            tcp.Greeter = _owner.Greeter;
+            TcpSockets.Prepare(tcp.Socket, _owner.Options.WriteTimeout);
+        }
+
         Lane? lane = await HearAsync().ConfigureAwait(false);
         while (lane is not null && !IsProven)
         {
@@ -174,7 +166,7 @@ internal sealed class TcpIncomingConnection
             }
         }
 
-        _channel.Greeter = null;
+        (_channel as TcpChannel)?.Greeter = null;
         if (lane is null)
         {
             await HandOverAsync().ConfigureAwait(false);
@@ -189,9 +181,9 @@ internal sealed class TcpIncomingConnection
         using CancellationTokenSource either =
             CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _owner.Closing);
         TlsCertificates? certificates = _owner.Certificates;
-        if (await _channel.BeginsWithTlsAsync(either.Token).ConfigureAwait(false))
+        if (_channel is TcpChannel tcp && await tcp.BeginsWithTlsAsync(either.Token).ConfigureAwait(false))
         {
-            await _channel.AcceptTlsAsync(
+            await tcp.AcceptTlsAsync(
                 certificates ?? throw new TcpHandshakeException(
                     "the other side is not a RaftSim server, or uses TLS, for which this server has no certificate"),
                 either.Token).ConfigureAwait(false);
@@ -201,10 +193,10 @@ internal sealed class TcpIncomingConnection
         return await TcpHandshake.ReceiveAsync(_channel, _owner.TakesStreams, needsTls, either.Token).ConfigureAwait(false);
     }
 
-    private async Task ReadOnThreadAsync(Lane lane)
+    private async Task ReadOnThreadAsync(TcpChannel tcp, Lane lane)
     {
         TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Thread thread = new(() => Read(ended))
+        Thread thread = new(() => Read(tcp, ended))
         {
             IsBackground = true,
             Name = $"raft:{_owner.BoundEndPoint.Port} {(lane == Lane.Bulk ? "rb" : "rc")}",
@@ -216,14 +208,14 @@ internal sealed class TcpIncomingConnection
         await ended.Task.ConfigureAwait(false);
     }
 
-    private void Read(TaskCompletionSource ended)
+    private void Read(TcpChannel tcp, TaskCompletionSource ended)
     {
         try
         {
             while (true)
             {
                 _progress.Waiting(_reader.IsInFrame);
-                int count = _channel.Receive(_reader.Space);
+                int count = tcp.Receive(_reader.Space);
                 if (count == 0 || !TryTake(count))
                 {
                     break;

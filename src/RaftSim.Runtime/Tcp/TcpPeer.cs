@@ -20,7 +20,7 @@ internal sealed class TcpPeer
         _owner = owner;
         Name = name;
         _routes = new(address, owner.Options.Resolve);
-        Dialer = new(owner, _routes);
+        Dialer = new(owner, name, _routes);
         _lanes = [.. Enum.GetValues<Lane>().Select(lane => new TcpPeerLane(owner, this, lane))];
     }
 

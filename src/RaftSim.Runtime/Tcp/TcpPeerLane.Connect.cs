@@ -9,9 +9,9 @@ internal sealed partial class TcpPeerLane
     {
         try
         {
-            TcpChannel channel = await _peer.Dialer
+            TransportChannel channel = await _peer.Dialer
                 .ConnectAsync(TcpHandshake.NameOf(_lane), _closing.Token).ConfigureAwait(false);
-            channel.Socket.Blocking = false;
+            (channel as TcpChannel)?.Socket.Blocking = false;
             Adopt(channel);
         }
         catch (Exception fault)
@@ -25,7 +25,7 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    private void Adopt(TcpChannel channel)
+    private void Adopt(TransportChannel channel)
     {
         lock (_gate)
         {
@@ -68,7 +68,7 @@ internal sealed partial class TcpPeerLane
 
     // The other side sends nothing after the handshake, so any result of this read means the end of the connection.
     // Noticing it immediately saves the next message.
-    private async Task WatchAsync(TcpChannel channel)
+    private async Task WatchAsync(TransportChannel channel)
     {
         string reason = "the other side closed it";
         try

@@ -11,9 +11,6 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed partial class TcpPeerLane
 {
-    // The time-out applies to chunks of this size, and not to the whole of a large queue. So a link of 7 kB/s is still used.
-    private const int SlowChunkBytes = 32 << 10;
-
     private readonly Lock _gate = new();
     private readonly TcpTransport _owner;
     private readonly TcpPeer _peer;
@@ -23,7 +20,7 @@ internal sealed partial class TcpPeerLane
 
     // The gate protects these.
     private TcpFrameBuffer _pending = new();
-    private TcpChannel? _channel;
+    private TransportChannel? _channel;
     private bool _isConnecting;
     private bool _isClosed;
     private int _failures;
@@ -125,46 +122,28 @@ internal sealed partial class TcpPeerLane
     /// <summary>Sends the waiting messages. Called on the sender's thread after the lane was scheduled.</summary>
     public void Flush()
     {
-        TcpChannel? channel = TakePending();
+        TransportChannel? channel = TakePending();
         if (channel is null)
         {
             return;
         }
 
         _sending.Seal();
-        try
+        ValueTask write = channel.WriteFramesAsync(_sending.Written, _owner.Options.WriteTimeout, _owner.Time);
+        if (write.IsCompletedSuccessfully)
         {
-            ReadOnlyMemory<byte> rest = channel.Encode(_sending.Written);
-            while (!rest.IsEmpty)
-            {
-                int count = channel.Socket.Send(rest.Span, SocketFlags.None, out SocketError error);
-                if (error == SocketError.WouldBlock)
-                {
-                    _finishing = FinishAsync(channel, rest);
-                    return;
-                }
-
-                if (error != SocketError.Success)
-                {
-                    Break(channel, new SocketException((int)error).Message);
-                    break;
-                }
-
-                rest = rest[count..];
-            }
+            Sent();
         }
-        catch (ObjectDisposedException)
+        else
         {
-            // The connection was broken elsewhere in the meantime.
+            _finishing = FinishAsync(channel, write);
         }
-
-        Sent();
     }
 
     /// <summary>Closes the connection permanently. Completes when all its work has ended.</summary>
     public async Task CloseAsync()
     {
-        TcpChannel? channel;
+        TransportChannel? channel;
         lock (_gate)
         {
             if (_isClosed)
@@ -219,7 +198,7 @@ internal sealed partial class TcpPeerLane
 
     // Moves the waiting messages to the buffer that is sent. Returns null when there is nothing to send, and the lane
     // is then no longer scheduled.
-    private TcpChannel? TakePending()
+    private TransportChannel? TakePending()
     {
         lock (_gate)
         {
@@ -235,17 +214,11 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    private async Task FinishAsync(TcpChannel channel, ReadOnlyMemory<byte> rest)
+    private async Task FinishAsync(TransportChannel channel, ValueTask write)
     {
         try
         {
-            while (!rest.IsEmpty)
-            {
-                using CancellationTokenSource timeout = new(_owner.Options.WriteTimeout, _owner.Time);
-                int count = await channel.Socket.SendAsync(
-                    rest[..Math.Min(rest.Length, SlowChunkBytes)], timeout.Token).ConfigureAwait(false);
-                rest = rest[count..];
-            }
+            await write.ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -276,7 +249,7 @@ internal sealed partial class TcpPeerLane
     }
 
     // Stops using a connection. Waiting messages are dropped, because after a break Raft starts from what it knows.
-    private void Break(TcpChannel channel, string reason)
+    private void Break(TransportChannel channel, string reason)
     {
         lock (_gate)
         {

@@ -87,6 +87,19 @@ internal static class TcpSockets
         }
     }
 
+    /// <summary>Returns the address of the other end, for a log.</summary>
+    public static string RemoteOf(Socket socket)
+    {
+        try
+        {
+            return socket.RemoteEndPoint?.ToString() ?? "";
+        }
+        catch (SocketException)
+        {
+            return "a connection that closed immediately";
+        }
+    }
+
     /// <summary>Closes a socket immediately, and wakes a thread that reads from it.</summary>
     public static void Close(Socket socket)
     {

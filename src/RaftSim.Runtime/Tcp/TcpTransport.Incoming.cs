@@ -56,15 +56,20 @@ public sealed partial class TcpTransport
 
     private void Serve(Socket socket)
     {
-        TcpIncomingConnection connection = new(this, socket, ++_accepted);
+        TcpIncomingConnection connection = new(this, new TcpChannel(socket), TcpSockets.RemoteOf(socket), ++_accepted);
+        _ = Admit(connection, connection.ServeAsync);
+    }
+
+    private Task Admit(TcpIncomingConnection connection, Func<Task> serve)
+    {
         if (_incoming.Count(pair => !pair.Key.IsDismissed) >= _incomingMax)
         {
             _ = TryMakeRoom(onlyStrangers: false);
         }
 
-        Task serving = connection.ServeAsync();
+        Task serving = serve();
         _incoming[connection] = serving;
-        _ = ForgetAsync(connection, serving);
+        return ForgetAsync(connection, serving);
     }
 
     // Closes the least important connection. A quarter of the places is for connections that have delivered nothing

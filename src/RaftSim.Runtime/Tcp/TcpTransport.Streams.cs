@@ -16,7 +16,7 @@ public sealed partial class TcpTransport
     {
         TcpPeer peer = PeerAt(address) ?? throw new IOException($"{address} cannot be reached by this transport");
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
-        TcpChannel channel = await peer.Dialer.ConnectAsync(TcpHandshake.Stream, either.Token).ConfigureAwait(false);
+        TransportChannel channel = await peer.Dialer.ConnectAsync(TcpHandshake.Stream, either.Token).ConfigureAwait(false);
         return channel.ToStream();
     }
 

@@ -107,12 +107,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
             _listener = TcpSockets.Listen(Options.Listen);
             _bound = (IPEndPoint)_listener.LocalEndPoint!;
-            // The system shows 15 characters of a thread's name.
-            _urgent = new($"raft:{_bound.Port} urg");
-            _bulk = new($"raft:{_bound.Port} blk");
-            _sweep = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
-            TimeSpan often = Options.FrameTimeout / 4;
-            _check = Time.CreateTimer(_ => CheckIncoming(), null, often, often);
+            StartSendersAndTimers($"raft:{_bound.Port}");
             _greeter = new($"raft:{_bound.Port} new", _listener, Serve, NoteAcceptFailure);
             _greeter.Start();
         }
@@ -252,6 +247,16 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
+    // The system shows 15 characters of a thread's name.
+    private void StartSendersAndTimers(string threadName)
+    {
+        _urgent = new($"{threadName} urg");
+        _bulk = new($"{threadName} blk");
+        _sweep = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
+        TimeSpan often = Options.FrameTimeout / 4;
+        _check = Time.CreateTimer(_ => CheckIncoming(), null, often, often);
+    }
+
     private TcpPeer? PeerAt(ServerAddress name)
     {
         if (_peers.TryGetValue(name, out TcpPeer? peer))
@@ -259,7 +264,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             return peer;
         }
 
-        if (_listener is null || TcpAddress.Parse(name) is not { } address)
+        if (_bulk is null || TcpAddress.Parse(name) is not { } address)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.WebSockets;
 
 namespace RaftSim.Runtime;
 
@@ -94,6 +95,11 @@ public sealed record TcpTransportOptions
 
     /// <summary>Looks up the addresses of a host name.</summary>
     internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+
+    /// <summary>
+    /// Makes the HTTP handshake on a new connection to an address; <see langword="null"/> for a transport without WebSockets.
+    /// </summary>
+    internal Func<Stream, ServerAddress, CancellationToken, Task<WebSocket>>? UpgradeToWebSocket { get; init; }
 
     /// <summary>
     /// Throws <see cref="ArgumentException"/> with the value and the rule when a setting is out of range.

@@ -153,7 +153,11 @@ internal sealed class Membership(SimWorld world)
     }
 
     /// <summary>Starts a newcomer, which asks the members that are up for admission.</summary>
-    public void AddServer(int server)
+    public void AddServer(int server) =>
+        AddServer(server, [.. world.Servers.Where(other => other.IsUp).Select(other => other.Options.Address)]);
+
+    /// <summary>Starts a newcomer, which asks some servers for admission.</summary>
+    public void AddServer(int server, ServerAddress[] members)
     {
         SimServer added = world.Servers[server];
         if (added.Presence != Presence.Coming)
@@ -161,7 +165,6 @@ internal sealed class Membership(SimWorld world)
             return;
         }
 
-        ServerAddress[] members = [.. world.Servers.Where(other => other.IsUp).Select(other => other.Options.Address)];
         added.Presence = Presence.Here;
         added.Options =
             added.Options with { Peers = [world.Addresses.Peers[server]], Join = members, WaitToJoin = members.Length == 0 };

@@ -118,6 +118,9 @@ public sealed class AutopilotEngineTests
         Assert.False(state.Healthy);
         Assert.All(state.Servers, server => Assert.False(server.Health.Healthy));
         Assert.Equal("the leader's last log index is unknown", AutopilotEngine.ExplainHealth(without, state.Servers[1]));
+
+        AutopilotInputs withoutTerm = inputs with { IsLeader = true, LastIndex = new(5), LastTerm = Term.Zero };
+        Assert.Equal("the leader's last log term is unknown", AutopilotEngine.ExplainHealth(withoutTerm, state.Servers[1]));
     }
 
     // With an odd number of voters, an unhealthy one is demoted before any promotion (raft-autopilot v0.3.0).

@@ -27,6 +27,7 @@ internal static partial class LayeringRules
         ["RaftSim.Client"] = [],
         ["RaftSim.Variables"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
+        ["RaftSim.Testing"] = ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation"],
         ["RaftSim.Cli"] =
         [
             "RaftSim.Client", "RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",

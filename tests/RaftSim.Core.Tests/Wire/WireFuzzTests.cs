@@ -1,6 +1,6 @@
 using System.Buffers;
-using RaftSim.Conformance;
 using RaftSim.Server;
+using RaftSim.Testing;
 using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Wire;

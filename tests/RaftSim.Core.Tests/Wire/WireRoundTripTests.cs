@@ -2,9 +2,9 @@ using System.Buffers;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
-using RaftSim.Conformance;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Testing;
 using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Wire;

@@ -28,7 +28,7 @@ internal sealed class PageCode
     private const string PartUsings = """
         global using System.Buffers; global using System.Collections.Concurrent; global using System.Collections.Immutable;
         global using System.Net; global using System.Text; global using System.Text.Json; global using System.Threading.Channels;
-        global using RaftSim; global using RaftSim.Autopilot; global using RaftSim.Conformance; global using RaftSim.DotNext;
+        global using RaftSim; global using RaftSim.Autopilot; global using RaftSim.Testing; global using RaftSim.DotNext;
         global using RaftSim.Grpc; global using RaftSim.Http; global using RaftSim.Raft; global using RaftSim.Runtime;
         global using RaftSim.Server; global using RaftSim.Simulation; global using RaftSim.Simulation.Checkers;
         global using RaftSim.Simulation.Crashes; global using RaftSim.Simulation.Faults;

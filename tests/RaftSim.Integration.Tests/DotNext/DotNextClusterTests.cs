@@ -79,10 +79,10 @@ public sealed class DotNextClusterTests : IDisposable
     public async Task The_first_leader_may_fail_after_its_first_answer(string engine)
     {
         const int Servers = 3;
-        FaultyNetwork network = new(Servers);
+        NumberedNetwork network = new();
         for (int link = 0; link < Servers * Servers; link++)
         {
-            network[link / Servers, link % Servers].Slow(TimeSpan.FromMilliseconds(100));
+            network[link / Servers, link % Servers].Latency = TimeSpan.FromMilliseconds(100);
         }
 
         await using LocalCluster cluster = await Quick.StartAsync(

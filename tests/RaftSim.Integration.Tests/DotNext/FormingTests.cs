@@ -18,7 +18,7 @@ public sealed class FormingTests
     [InlineData(8)]
     public async Task The_others_continue_when_the_first_server_fails_after_some_calls(int calls)
     {
-        FaultyNetwork network = new(3);
+        NumberedNetwork network = new();
         TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
         network.Sent = (from, envelope) =>
         {
@@ -51,7 +51,7 @@ public sealed class FormingTests
     [Extended]
     public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
-        FaultyNetwork network = new(3);
+        NumberedNetwork network = new();
         ConcurrentQueue<GatedLog> logs = [];
         await using LocalCluster cluster = await Quick.StartAsync(
             servers: 1,
@@ -73,7 +73,7 @@ public sealed class FormingTests
             long? stored = majority();
             if (!secondHasHeard && stored >= members)
             {
-                network[0, 1].Cut();
+                network[0, 1].Block();
             }
 
             return stored;
@@ -93,7 +93,7 @@ public sealed class FormingTests
     [Fact]
     public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
     {
-        FaultyNetwork network = new(3);
+        NumberedNetwork network = new();
         TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using LocalCluster cluster = await Quick.StartAsync(
             stateMachine: _ => new SumMachine(),

@@ -38,7 +38,7 @@ public sealed class NextTermTests
     [ClassData(typeof(Engines))]
     public async Task Writes_that_wait_for_an_election_are_answered(string engine)
     {
-        FaultyNetwork network = new(3);
+        NumberedNetwork network = new();
         await using LocalCluster cluster = await Quick.StartAsync(
             stateMachine: _ => new SumMachine(),
             configure: options =>
@@ -52,7 +52,7 @@ public sealed class NextTermTests
         // The new leader hears late that its first entry is stored.
         for (int link = 0; link < 9; link++)
         {
-            network[link / 3, link % 3].Slow(TimeSpan.FromMilliseconds(60));
+            network[link / 3, link % 3].Latency = TimeSpan.FromMilliseconds(60);
         }
 
         await first.KillAsync().WaitAsync(Quick.SafetyNet);
@@ -66,7 +66,7 @@ public sealed class NextTermTests
     [Fact]
     public async Task A_late_standby_request_does_not_depose_a_later_leader()
     {
-        FaultyNetwork network = new(3);
+        NumberedNetwork network = new();
         ITransport?[] transports = new ITransport?[3];
         TaskCompletionSource<(int From, Envelope Envelope)> standBy = new(TaskCreationOptions.RunContinuationsAsynchronously);
         network.Sent = (from, envelope) =>

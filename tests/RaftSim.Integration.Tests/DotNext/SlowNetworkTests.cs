@@ -6,22 +6,23 @@ using RaftSim.Integration.Tests.Transport;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests DotNext over links with a high latency or a low bandwidth, with the default election timeout.</summary>
 public sealed class SlowNetworkTests
 {
-    private readonly FaultyNetwork _network = new(3);
+    private readonly NumberedNetwork _network = new();
 
     // TCP and the transport's greeting take two round trips before the engine's own greeting.
     [Fact]
     [Extended]
     public async Task Leaders_are_elected_at_a_round_trip_time_of_300_ms()
     {
-        foreach (Link link in Enumerable.Range(0, 9).Select(link => _network[link / 3, link % 3]))
+        foreach (FaultyLink link in Enumerable.Range(0, 9).Select(link => _network[link / 3, link % 3]))
         {
-            link.Slow(TimeSpan.FromMilliseconds(150));
+            link.Latency = TimeSpan.FromMilliseconds(150);
             link.HandshakeTrips = 4;
         }
 

@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>Tests elections and transfers between servers whose logs differ.</summary>
 public sealed class UnevenLogTests
 {
-    private readonly FaultyNetwork _network = new(3);
+    private readonly NumberedNetwork _network = new();
 
     // Two servers of three serve, although the new leader commits nothing before the other one has fetched a snapshot.
     [Theory]
@@ -80,7 +80,7 @@ public sealed class UnevenLogTests
         {
             _network.Heal();
             (LocalServer first, target, _) = await CastAsync(cluster);
-            _network[NumberOf(first), NumberOf(target)].Slow(TimeSpan.FromMilliseconds(100));
+            _network[NumberOf(first), NumberOf(target)].Latency = TimeSpan.FromMilliseconds(100);
             await WriteAsync(cluster, first);
             await WriteAsync(cluster, first);
             return await first.RequestAsync(new TransferLeadershipRequest(target.Status.Id.Value, null))

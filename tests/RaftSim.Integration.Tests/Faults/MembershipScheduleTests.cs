@@ -1,62 +1,64 @@
-using FsCheck;
 using FsCheck.Fluent;
-using FsCheck.Xunit;
 using RaftSim.DotNext;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>
-/// Tests servers with DotNext under schedules that change the membership. No acknowledged write may be lost, reads must be
-/// linearizable, no term may have two leaders, and the configuration must converge on DotNext's members.
+/// Tests DotNext nodes under schedules that change the membership. No acknowledged write may be lost, reads must be linearizable,
+/// no term may have two leaders, and the configuration must converge on DotNext's members.
 /// </summary>
-[Counted(Arbitrary = [typeof(MembershipSteps)])]
 [Collection(Exclusive.Name)]
 public sealed class MembershipScheduleTests
 {
-    // The search ends at the first failure.
-    private const int SchedulesMax = 400;
+    private static readonly DotNextSetup _setup = new() { ChangesMembership = true };
 
-    [Property(StartSize = 4, EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
-    public async Task No_schedule_of_membership_changes_breaks_a_guarantee(byte size, FaultStep[] steps) =>
-        Assert.Null(await FaultyCluster.RunAsync(new(2 + (size % 3)) { ChangesMembership = true }, steps));
+    [Fact]
+    public Task No_schedule_of_membership_changes_breaks_a_guarantee() =>
+        _setup.ToTest(Changes(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 8, full: 300));
 
     [Theory]
-    [InlineData(FaultStepKind.Join)]
-    [InlineData(FaultStepKind.Leave)]
-    [InlineData(FaultStepKind.Remove)]
-    [InlineData(FaultStepKind.Demote)]
+    [InlineData(MembershipChange.Join)]
+    [InlineData(MembershipChange.Leave)]
+    [InlineData(MembershipChange.Remove)]
+    [InlineData(MembershipChange.Demote)]
     [Extended]
-    public async Task A_change_survives_every_interruption(FaultStepKind kind)
-    {
-        string?[] verdicts = await Task.WhenAll(
-            from servers in (int[])[2, 4]
-            from interruption in Enum.GetValues<Interruption>()
-            select FaultyCluster.RunAsync(
-                new(servers) { ChangesMembership = true }, [new(kind, 1, 1, 5) { Interruption = interruption }]));
-        Assert.All(verdicts, Assert.Null);
-    }
+    public Task A_change_survives_every_interruption(MembershipChange change) => Task.WhenAll(
+        from servers in (int[])[2, 4]
+        from interruption in Enum.GetValues<Interruption>()
+        select _setup.ToTest().RunAsync(new(servers, seed: 1, [MembershipSteps.Change(change, 1, 0, interruption)])));
 
     // With this planted bug, a non-voter applies entries that the next leader lacks.
     [Fact]
     [Extended]
-    public async Task Schedules_find_a_leader_that_sends_uncommitted_entries_to_a_non_voter()
+    public Task Schedules_find_a_leader_that_sends_uncommitted_entries_to_a_non_voter()
     {
-        FaultyCluster.Setup setup = new(4) { ChangesMembership = true, Disabled = LogGuards.CommittedOnly };
-        foreach (FaultStep[] steps in MembershipSteps.Any().Generator.ArrayOf(4).Sample(SchedulesMax, new Rnd(1, 7), 4))
+        FaultStep[] start =
+        [
+            MembershipSteps.Change(MembershipChange.Demote, 3, 0, Interruption.None), FaultStep.Partition(FaultStep.Leader, 3),
+            FaultStep.Wait(1_500),
+        ];
+        return ScheduleSearch.FindAsync(
+            _setup with { Disabled = LogGuards.CommittedOnly },
+            Changes(stepsMax: 2).ToArbitrary()
+                .Generator.Select(rest => new FaultSchedule(4, rest.Seed, [.. start, .. rest.Steps])));
+    }
+
+    /// <summary>Returns schedules in which most steps change the membership.</summary>
+    internal static FaultScheduleGenerator Changes(int stepsMax) => new()
+    {
+        Servers = Gen.Choose(2, 4),
+        StepsMax = stepsMax,
+        Weights = { [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0, [FaultStepKind.Autopilot] = 0 },
+        CustomSteps =
         {
-            if (await FaultyCluster.RunAsync(setup, [new(FaultStepKind.Demote, 3, 1, 5), .. steps]) is not null)
-            {
-                return;
-            }
-        }
-
-        Assert.Fail($"{SchedulesMax} schedules found nothing");
-    }
-
-    // The arguments of an attribute are constants, so the number of schedules is set here.
-    [AttributeUsage(AttributeTargets.Class)]
-    private sealed class CountedAttribute : PropertiesAttribute
-    {
-        public CountedAttribute() => MaxTest = Repeats.Of(quick: 8, full: 300);
-    }
+            (2, ReplicationSteps.AnyRefuse),
+            (2, ReplicationSteps.AnyCrashAll),
+            (40, from change in Gen.Elements(Enum.GetValues<MembershipChange>())
+                 from server in Gen.Choose(0, 4)
+                 from variant in Gen.Choose(0, 1)
+                 from interruption in Gen.Elements(Enum.GetValues<Interruption>())
+                 select MembershipSteps.Change(change, server, variant, interruption)),
+        },
+    };
 }

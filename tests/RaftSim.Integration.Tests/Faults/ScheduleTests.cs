@@ -1,62 +1,60 @@
 using FsCheck;
 using FsCheck.Fluent;
-using FsCheck.Xunit;
 using RaftSim.DotNext;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Tests servers with DotNext under schedules of faults, and checks the replies that callers get.</summary>
-[Counted(Arbitrary = [typeof(FaultSteps)])]
+/// <summary>Tests DotNext nodes under fault schedules, with the steps that aim at its log.</summary>
 [Collection(Exclusive.Name)]
 public sealed class ScheduleTests
 {
-    private const int Small = 3;
-    private const int Large = 5;
-    private const int Steps = 4;
-
-    // The search ends at the first loss. It needs a race, which a slow machine wins less often. All schedules together take
-    // less time than the runner's hang detection allows, so that a search without a loss fails by name.
-    private const int SchedulesMax = 120;
-
-    [Property(EndSize = 10, Parallelism = 6, Replay = "1,7", QuietOnSuccess = true)]
-    public async Task No_schedule_of_faults_loses_a_write(bool isLarge, FaultStep[] steps) =>
-        Assert.Null(await FaultyCluster.RunAsync(new(isLarge ? Large : Small), steps));
-
-    // The same holds for states on disk, from which the servers continue after each crash.
     [Fact]
-    public async Task No_schedule_loses_a_write_to_a_state_on_disk()
-    {
-        IEnumerable<FaultStep[]> schedules = FaultSteps.Make(FaultStepKind.CrashAll).ArrayOf(2 * Steps)
-            .Sample(Repeats.Of(quick: 1, full: 60), new Rnd(1, 7), 2 * Steps);
-        string?[] verdicts =
-            await Task.WhenAll(schedules.Select(steps => FaultyCluster.RunAsync(new(Small) { IsOnDisk = true }, steps)));
-        Assert.All(verdicts, Assert.Null);
-    }
+    public Task No_schedule_of_faults_loses_a_write() =>
+        new DotNextSetup().ToTest(Faults(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 16, full: 200));
 
-    // The schedules can detect a lost write. They do if one of the guards for DotNext's log is disabled.
+    // The servers continue from their states on disk after each crash.
+    [Fact]
+    public Task No_schedule_loses_a_write_to_a_state_on_disk() =>
+        new DotNextSetup { IsOnDisk = true }.ToTest(Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 12)).ToProperty()
+            .CheckAsync(Repeats.Of(quick: 1, full: 60));
+
     [Theory]
-    [InlineData(nameof(LogGuards.Durability), Small, FaultStepKind.CrashAll)]
-    [InlineData(nameof(LogGuards.Majority), Large, FaultStepKind.Corner)]
-    [InlineData(nameof(LogGuards.Repeats), Small, FaultStepKind.Overtake)]
+    [InlineData(nameof(LogGuards.Durability))]
+    [InlineData(nameof(LogGuards.Majority))]
+    [InlineData(nameof(LogGuards.Repeats))]
     [Extended]
-    public async Task Without_a_guard_schedules_lose_a_write(string disabled, int servers, FaultStepKind often)
+    public Task Without_a_guard_schedules_lose_a_write(string disabled)
     {
-        Gen<FaultStep[]> schedules = FaultSteps.Make(often).ArrayOf(Steps);
-        foreach (FaultStep[] steps in schedules.Sample(SchedulesMax, new Rnd(1, 7), Steps))
+        LogGuards guard = Enum.Parse<LogGuards>(disabled);
+        FaultScheduleGenerator schedules = guard switch
         {
-            if (await FaultyCluster.RunAsync(new(servers) { Disabled = Enum.Parse<LogGuards>(disabled) }, steps) is not null)
-            {
-                return;
-            }
-        }
-
-        Assert.Fail($"{SchedulesMax} schedules without {disabled} lost nothing");
+            LogGuards.Durability => Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 6),
+            LogGuards.Majority => Mostly(ReplicationSteps.AnyLoseMinority, servers: 5, stepsMax: 4),
+            _ => Mostly(ReplicationSteps.AnyOvertake, servers: 3, stepsMax: 4),
+        };
+        return ScheduleSearch.FindAsync(new() { Disabled = guard }, schedules.ToArbitrary().Generator);
     }
 
-    // The arguments of an attribute are constants, so the number of schedules is set here.
-    [AttributeUsage(AttributeTargets.Class)]
-    private sealed class CountedAttribute : PropertiesAttribute
+    /// <summary>Returns schedules that keep the membership.</summary>
+    internal static FaultScheduleGenerator Faults(int stepsMax) => new()
     {
-        public CountedAttribute() => MaxTest = Repeats.Of(quick: 30, full: 200);
+        Servers = Gen.Elements(3, 5),
+        StepsMax = stepsMax,
+        Queries = Gen.Constant<byte[]>([1]),
+        Weights = { [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0, [FaultStepKind.Autopilot] = 0 },
+        CustomSteps =
+        {
+            (2, ReplicationSteps.AnyRefuse), (2, ReplicationSteps.AnyCrashAll), (2, ReplicationSteps.AnyLoseMinority),
+            (2, ReplicationSteps.AnyOvertake),
+        },
+    };
+
+    private static FaultScheduleGenerator Mostly(Gen<FaultStep> often, int servers, int stepsMax)
+    {
+        FaultScheduleGenerator schedules = Faults(stepsMax);
+        schedules.Servers = Gen.Constant(servers);
+        schedules.CustomSteps.Add((50, often));
+        return schedules;
     }
 }

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Storage;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Storage;
 

@@ -1,41 +1,27 @@
-using RaftSim.Conformance;
 using RaftSim.Integration.Tests.Transport;
-using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Tls;
 
-/// <summary>Runs the tests of all transports over TLS.</summary>
-public sealed class TlsConformanceTests : TransportConformance, IDisposable
+/// <summary>Runs the tests of all transports and streams over TLS.</summary>
+public sealed class TlsConformanceTests : StreamTransportConformance, IDisposable
 {
     private readonly TestAuthority _authority = new();
 
     public void Dispose() => _authority.Dispose();
 
-    protected override TransportHarness Create() => new TcpHarness(TcpHarness.Quick with { Certificates = _authority.Open() });
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
+        TcpHarness.Open(TcpHarness.Quick with { Certificates = _authority.Open() }, address, received);
 }
 
-/// <summary>Runs the same tests with the thread pool reading every connection.</summary>
+/// <summary>Runs the tests of all transports with the thread pool reading every connection.</summary>
 public sealed class TlsWithoutThreadsConformanceTests : TransportConformance, IDisposable
 {
     private readonly TestAuthority _authority = new();
 
     public void Dispose() => _authority.Dispose();
 
-    protected override TransportHarness Create() =>
-        new TcpHarness(TcpHarness.Quick with { Certificates = _authority.Open(), ReaderThreadsMax = 0 });
-}
-
-/// <summary>Runs the tests of all streams over TLS.</summary>
-public sealed class TlsStreamTests : StreamConformance, IDisposable
-{
-    private readonly TestAuthority _authority = new();
-
-    public void Dispose() => _authority.Dispose();
-
-    protected override Task<Opened> OpenAsync()
-    {
-        TcpTransport transport = new(TcpHarness.Quick with { Certificates = _authority.Open() }, _ => { });
-        transport.Start();
-        return Task.FromResult(new Opened(transport, transport.Address));
-    }
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
+        TcpHarness.Open(TcpHarness.Quick with { Certificates = _authority.Open(), ReaderThreadsMax = 0 }, address, received);
 }

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
@@ -170,7 +170,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         TransportEndpoint other = await _world.StartAsync();
         for (int wrong = 0; wrong < 10; wrong++)
         {
-            _ = sender.TrySend(Message(new($"{_world.Nowhere.Value.Replace("127.0.0.1", $"127.0.0.{wrong + 1}")}")));
+            _ = sender.TrySend(Message(LoopbackAddresses.Next()));
         }
 
         Assert.True(await _world.RunUntilAsync(() => other.Count > 0, () => sender.TrySend(Message(other.Address))));

@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Time.Testing;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using RaftSim.Conformance;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 

@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Conformance;
-using RaftSim.Runtime;
 using RaftSim.Raft;
+using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
@@ -66,7 +66,7 @@ public sealed class TcpTransportTests
         ListeningLogger logger = new();
         await using TcpHarness world = new(logger: logger);
         TransportEndpoint b = await world.StartAsync();
-        await world.CloseAsync(b);
+        await TransportHarness.CloseAsync(b);
         int reports = 0;
         await using TcpTransport a = new(
             TcpHarness.Quick, _ => { }, address => Interlocked.Add(ref reports, address == b.Address ? 1 : 100), logger);
@@ -86,7 +86,7 @@ public sealed class TcpTransportTests
         ListeningLogger logger = new();
         await using TcpHarness world = new(logger: logger);
         TransportEndpoint b = await world.StartAsync();
-        await world.CloseAsync(b);
+        await TransportHarness.CloseAsync(b);
         await using TcpTransport a = new(TcpHarness.Quick, _ => { }, _ => { }, logger);
         a.Start();
         Assert.True(await world.RunUntilAsync(() => logger.Lines.Any(IsWarning), () => a.TrySend(Message(b.Address))));
@@ -242,9 +242,9 @@ public sealed class TcpTransportTests
         using RawPeer peer = await RawPeer.IntroducedAsync(transport.BoundEndPoint);
         using RawPeer silent = await RawPeer.ConnectAsync(transport.BoundEndPoint);
         Assert.NotEqual(0, ThreadsOf(transport));
-        await world.CloseAsync(a);
+        await TransportHarness.CloseAsync(a);
         // A joined thread has ended for this process, but the system may list it for a moment longer.
-        Assert.True(await world.RunUntilAsync(() => ThreadsOf(transport) is null or 0, meanwhile: () => { }));
+        Assert.True(await world.RunUntilAsync(() => ThreadsOf(transport) is null or 0, retry: () => { }));
         Assert.Equal("", await peer.HearAsync());
         Assert.Equal("", await silent.HearAsync());
         await world.OpenAsync(a);
@@ -269,8 +269,8 @@ public sealed class TcpTransportTests
         await stuck.HearAsync();
         await stuck.SayAsync("RaftSim 1 ok\n");
         Assert.True(await world.RunUntilAsync(
-            () => !a.Send(listener.Address, default, Lane.Bulk, large), meanwhile: () => { }));
-        await world.CloseAsync(a).WaitAsync(TimeSpan.FromSeconds(30));
+            () => !a.Send(listener.Address, default, Lane.Bulk, large), retry: () => { }));
+        await TransportHarness.CloseAsync(a).WaitAsync(TimeSpan.FromSeconds(30));
     }
 
     [Fact]
@@ -295,11 +295,11 @@ public sealed class TcpTransportTests
         {
             int before = b.Count;
             Assert.True(await world.RunUntilAsync(() => b.Count > before + 20));
-            await world.CloseAsync(b);
+            await TransportHarness.CloseAsync(b);
             await world.OpenAsync(b);
         }
 
-        await world.CloseAsync(a);
+        await TransportHarness.CloseAsync(a);
         stop.Set();
         await Task.WhenAll(senders);
         Assert.All(b.Arrived, envelope => Assert.Equal(ServerMessageKind.StatsRequest, envelope.Message.Kind));

@@ -1,5 +1,5 @@
-using RaftSim.Conformance;
 using RaftSim.Storage;
+using RaftSim.Testing;
 
 namespace RaftSim.Simulation.Tests.Storage;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using RaftSim.Conformance;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

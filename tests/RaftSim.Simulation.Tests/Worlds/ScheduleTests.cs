@@ -1,87 +1,138 @@
 using FsCheck;
 using FsCheck.Fluent;
-using Xunit.Abstractions;
+using RaftSim.Server;
+using RaftSim.Simulation.Ending;
+using RaftSim.Simulation.Faults;
+using RaftSim.Testing;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
 /// <summary>
-/// Tests random schedules of everything that a script can do. The checkers of the world check every step, and in the
-/// end the world must work again. A failing schedule is shrunk and printed as C# code that repeats it.
+/// Tests fault schedules with the steps that only the simulator has. Its checkers see every step, and in the end every server
+/// must vote again.
 /// </summary>
-public sealed class ScheduleTests(ITestOutputHelper output)
+public sealed class ScheduleTests
 {
-    private const int Count = 100;
-
-    private static readonly Gen<Step> Steps =
-        from verb in Gen.Frequency(
-            (10, Gen.Constant(Verb.Run)),
-            (6, Gen.Constant(Verb.Propose)),
-            (4, Gen.Constant(Verb.Restart)),
-            (3, Gen.Constant(Verb.Crash)),
-            (4, Gen.Elements(Verb.Partition, Verb.Block, Verb.Heal, Verb.Pause, Verb.Weather)),
-            (3, Gen.Elements(Verb.Wipe, Verb.Configure, Verb.Remove)))
-        from a in Gen.Choose(0, 999)
-        from b in Gen.Choose(0, 999)
-        select new Step(verb, a, b);
-
-    private static readonly Gen<Schedule> Schedules =
-        from seed in Gen.Choose(0, int.MaxValue)
-        from servers in Gen.Elements(1, 2, 3, 3, 4, 5, 5)
-        from count in Gen.Choose(20, 120)
-        from steps in Steps.ListOf(count)
-        select new Schedule((ulong)seed, servers, [.. Formed, .. steps]);
-
-    // Lets the cluster form before the faults start, because little would happen otherwise.
-    private static IReadOnlyList<Step> Formed => [new(Verb.Run, 999, 0), new(Verb.Run, 999, 0)];
+    private static readonly int _count = Repeats.Of(quick: 20, full: 300);
 
     // No sequence of actions breaks a promise, and the cluster always recovers (dissertation §3.2, §3.6).
     [Fact]
     public void No_schedule_causes_a_violation()
     {
         List<SimulationResult> results = [];
-        Prop.ForAll(Arb.From(Schedules, Shrink), schedule => results.Add(schedule.Play()))
-            .Check(Property.Config.WithMaxTest(Count));
-
-        output.WriteLine($"{results.Sum(result => result.Elections)} elections, "
-            + $"{results.Sum(result => result.Acknowledged)} of {results.Sum(result => result.Requests)} acknowledged");
-        Assert.Equal(Count, results.Count);
-        Assert.True(results.Sum(result => result.Elections) > 2 * Count, "hardly an election was held");
-        foreach (FaultKind kind in (ReadOnlySpan<FaultKind>)
-            [FaultKind.Crash, FaultKind.Partition, FaultKind.OneWay, FaultKind.Pause, FaultKind.Wipe, FaultKind.Remove])
+        FaultTest test = new()
         {
-            long fired = results.Sum(result => result.Faults[kind]);
-            Assert.True(fired > Count / 5, $"{FaultCounts.NameOf(kind)}: {fired} times in {Count} schedules show little");
+            Target = new("the simulator", setup => new BudgetedCluster(setup, results.Add)),
+            Schedules =
+            {
+                Servers = Gen.Elements(1, 2, 3, 3, 4, 5, 5),
+                StepsMax = 50,
+                Commands = Gen.Choose(0, 999).Select(BitConverter.GetBytes),
+                Weights = { [FaultStepKind.Command] = 5, [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0 },
+                CustomSteps =
+                {
+                    (1, Gen.Choose(0, 4).Select(Wipe)),
+                    (1, Gen.Choose(0, 4).Select(Remove)),
+                    (1, Gen.Choose(0, 11).Select(Disorder)),
+                },
+            },
+        };
+
+        test.ToProperty().Check(Property.Config.WithMaxTest(_count));
+
+        Assert.Equal(_count, results.Count);
+        Assert.True(results.Sum(result => result.Elections) > 2 * _count, "hardly an election was held");
+        Assert.All(
+            [FaultKind.Crash, FaultKind.OneWay, FaultKind.Pause, FaultKind.Wipe, FaultKind.Remove],
+            kind => Assert.InRange(results.Sum(result => result.Faults[kind]), (_count / 5) + 1, long.MaxValue));
+    }
+
+    [Fact]
+    public void A_defect_is_found_and_shrunk_to_its_cause()
+    {
+        // Every second machine counts the third command wrong.
+        int made = 0;
+        FaultTest<ForgetfulMachine> test =
+            new(() => new(made++ % 2 == 0)) { Schedules = { Commands = Gen.Constant("x"u8.ToArray()) } };
+
+        Exception failure = Assert.ThrowsAny<Exception>(() => test.ToProperty().Check(Property.Config));
+
+        Assert.Contains("state-machine-safety", failure.Message, StringComparison.Ordinal);
+        Assert.Matches(
+            @"await test\.RunAsync\(new FaultSchedule\(servers: 3, seed: \d+,\n"
+                + """\[\n(    FaultStep\.Command\("x"\),\n){3}\]\)\);""",
+            failure.Message);
+    }
+
+    [Fact]
+    public void A_schedule_replays_exactly()
+    {
+        foreach (FaultSchedule schedule in new FaultScheduleGenerator().ToArbitrary().Generator.Sample(5, new Rnd(1, 7), 10))
+        {
+            Assert.Equal(TraceOf(schedule), TraceOf(schedule));
+        }
+
+        static UInt128 TraceOf(FaultSchedule schedule)
+        {
+            SimulatedCluster? cluster = null;
+            new FaultTest { Target = new("the simulator", setup => cluster = new(setup)) }.RunAsync(schedule).GetAwaiter()
+                .GetResult();
+            return cluster!.World.Result.TraceHash;
         }
     }
 
-    // A defect is found and reduced to a short schedule, and the message shows how to reproduce it. This proves
-    // that the test can fail.
-    [Fact]
-    public void A_defect_is_found_shrunk_and_reported_with_a_replay_command()
-    {
-        // Every second machine counts the third command wrong. A few steps are enough to show this, but most schedules have more.
-        int made = 0;
-        SimOptions options = new() { StateMachine = () => new ForgetfulMachine(made++ % 2 == 0) };
-        Exception failure = Assert.ThrowsAny<Exception>(() => Prop
-            .ForAll(Arb.From(Schedules, Shrink), schedule => schedule.Play(options))
-            .Check(Property.Config.WithMaxTest(Count)));
-        output.WriteLine(failure.Message);
-        Assert.Contains("state-machine-safety", failure.ToString(), StringComparison.Ordinal);
-        Assert.Contains("new Schedule(", failure.ToString(), StringComparison.Ordinal);
-        Assert.Contains(Schedule.Replay, failure.ToString(), StringComparison.Ordinal);
-    }
+    private static FaultStep Wipe(int number) => WithinBudget(
+        $"Wipe({number})", number, static (budget, server) => budget.MayLose(server),
+        static (cluster, server) => cluster.World.Wipe(server));
 
-    // Removes smaller and smaller pieces. The meaning of the remaining steps does not change.
-    private static IEnumerable<Schedule> Shrink(Schedule schedule)
-    {
-        int count = schedule.Steps.Count;
-        for (int size = count / 2; size > 0; size /= 2)
+    private static FaultStep Remove(int number) => WithinBudget(
+        $"Remove({number})", number, static (budget, _) => budget.MayRemove(), static (cluster, server) =>
         {
-            for (int from = 0; from + size <= count; from += size)
-            {
-                IEnumerable<Step> steps = schedule.Steps.Take(from).Concat(schedule.Steps.Skip(from + size));
-                yield return schedule with { Steps = [.. steps] };
-            }
+            RemoveServerRequest request = new(null, cluster.AddressOf(server).Value);
+            cluster.Budget.Removing(cluster.World.Request(cluster.Leader ?? 0, request));
+            cluster.World.Count(FaultKind.Remove);
+        });
+
+    private static FaultStep Disorder(int variant) => new($"Disorder({variant})", run =>
+    {
+        SimNetwork network = ((SimulatedCluster)run.Cluster).World.Network;
+        network.Options = network.Options with
+        {
+            DuplicatePerMille = variant % 4 * 50, ReorderPerMille = variant % 3 * 100, SlowPerMille = variant / 4 * 30,
+        };
+        return Task.CompletedTask;
+    });
+
+    // The budget treats a server as possibly dead for 5 s after a fault. So half of these steps first end the faults, and wait.
+    private static FaultStep WithinBudget(
+        string code, int number, Func<FaultBudget, int, bool> isAllowed, Action<BudgetedCluster, int> action) =>
+            new(code, async run =>
+    {
+        (BudgetedCluster cluster, int server) = ((BudgetedCluster)run.Cluster, run.Resolve(number));
+        if (number % 2 == 0 && cluster.Count > 2)
+        {
+            await new ConvergenceCheck(run).ConvergeAsync();
+            await run.WaitUntilAsync(() => isAllowed(cluster.Budget, server), 5_500);
+        }
+
+        if (cluster.Leader is not null && isAllowed(cluster.Budget, server))
+        {
+            action(cluster, server);
+        }
+    });
+
+    private sealed class BudgetedCluster(ClusterSetup setup, Action<SimulationResult> finished) : SimulatedCluster(setup)
+    {
+        public FaultBudget Budget => field ??= new(World, isReckless: false);
+
+        public override Task CheckConvergedAsync(ScheduleRun run)
+        {
+            run.Clients.Stop();
+            World.Settle();
+            new Liveness(World).Check();
+            World.RequireLogs();
+            finished(World.Result);
+            return Task.CompletedTask;
         }
     }
 }

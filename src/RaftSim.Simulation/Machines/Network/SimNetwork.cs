@@ -120,7 +120,7 @@ public sealed partial class SimNetwork
         link.CutEffect.Add(onEffect);
     }
 
-    /// <summary>Cuts one server off from all others.</summary>
+    /// <summary>Cuts one server off from all others. This ends an earlier split or isolation, so they do not add up.</summary>
     public void Isolate(int server) => Split([server], null);
 
     /// <summary>Ends the split made by <see cref="Partition"/> or <see cref="Isolate"/>.</summary>

@@ -10,7 +10,7 @@ public sealed class StalledFollowerTests
 {
     private const int Servers = 3;
 
-    private readonly FaultyNetwork _network = new(Servers);
+    private readonly NumberedNetwork _network = new();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -36,7 +36,7 @@ public sealed class StalledFollowerTests
         (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
         for (int from = 0; from < Servers; from++)
         {
-            _network[from, NumberOf(others[0].Address)].Refuse();
+            _network[from, NumberOf(others[0].Address)].RefuseStreams();
         }
 
         await Quick.AddAsync(leader, 1);
@@ -63,11 +63,11 @@ public sealed class StalledFollowerTests
         Func<Action<Envelope>, ITransport> connect = options.Transport!;
         int from = NumberOf(options.Address);
         options.Transport = received =>
-            new BulkFilter((IStreamTransport)connect(received), to => _network[from, NumberOf(to)].Refuses);
+            new BulkFilter((IStreamTransport)connect(received), to => _network[from, NumberOf(to)].IsRefusing);
     }
 
     private static int NumberOf(ServerAddress address) =>
-        Enumerable.Range(0, Servers).Single(server => FaultyNetwork.AddressOf(server) == address);
+        Enumerable.Range(0, Servers).Single(server => NumberedNetwork.AddressOf(server) == address);
 
     // Drops the bulk lane, which carries the entries of the built-in engine, where a link refuses the streams of DotNext.
     private sealed class BulkFilter(IStreamTransport inner, Func<ServerAddress, bool> isBlocked)

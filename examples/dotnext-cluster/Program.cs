@@ -1,0 +1,55 @@
+// Three DotNext nodes with autopilot and the operator API, each on one port. One of them dies, and autopilot prunes it.
+using System.Text.Json.Nodes;
+using RaftSim.DotNext;
+using RaftSim.Http;
+using RaftSim.Runtime;
+
+string secret = Guid.NewGuid().ToString();
+WebApplication[] nodes = [CreateNode(1), CreateNode(2), CreateNode(3)];
+await Task.WhenAll(nodes.Select(node => node.StartAsync()));
+using HttpClient http = new(new HttpClientHandler { UseProxy = false }) { BaseAddress = new("http://127.0.0.1:5101") };
+
+await WaitForHealthyVotersAsync(3);
+Console.WriteLine("s3 dies");
+await nodes[2].StopAsync();
+await WaitForHealthyVotersAsync(2);
+await Task.WhenAll(nodes[..2].Select(node => node.StopAsync()));
+
+WebApplication CreateNode(int number)
+{
+    WebApplicationBuilder builder = WebApplication.CreateBuilder();
+    builder.Logging.SetMinimumLevel(LogLevel.Error);
+    builder.WebHost.UseUrls($"http://127.0.0.1:{5100 + number}");
+    builder.Services.AddRaftWebSockets(options => options.Secret = secret);
+    builder.Services.AddRaftServer(options =>
+    {
+        options.Name = $"s{number}";
+        options.Engine = new DotNextEngine();
+        options.Ephemeral = true;
+        for (int peer = 1; peer <= 3; peer++)
+        {
+            options.Peers.Add(new($"s{peer}", new($"127.0.0.1:{5100 + peer}")));
+        }
+    });
+
+    WebApplication app = builder.Build();
+    app.MapRaftWebSockets();
+    app.MapOperatorApi();
+    return app;
+}
+
+async Task WaitForHealthyVotersAsync(int count)
+{
+    using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(500));
+    while (await poll.WaitForNextTickAsync())
+    {
+        // The status is 429 while the cluster is unhealthy, and 500 without a leader.
+        using HttpResponseMessage response = await http.GetAsync("/v1/operator/autopilot/health");
+        JsonNode? health = response.IsSuccessStatusCode ? await response.Content.ReadFromJsonAsync<JsonNode>() : null;
+        if (health?["Voters"]?.AsArray().Count == count && health["Servers"]!.AsArray().Count == count)
+        {
+            Console.WriteLine($"{count} healthy voters, failure tolerance {health["FailureTolerance"]}");
+            return;
+        }
+    }
+}

@@ -1,0 +1,115 @@
+namespace RaftSim.Autopilot;
+
+// One call for a cluster that RaftSim does not run.
+public static partial class AutopilotEngine
+{
+    /// <summary>
+    /// Computes health, failure tolerance and the next actions for any cluster, by the rules of RaftSim's own servers. It plans
+    /// nothing without a live quorum. Throws <see cref="ArgumentException"/> if a name is empty or repeated, or unless exactly
+    /// one server is a live voter that leads.
+    /// </summary>
+    /// <param name="servers">All servers of the cluster's configuration.</param>
+    /// <param name="config">The settings. Default: <see cref="AutopilotConfig.Default"/>.</param>
+    public static AutopilotAssessment Assess(IReadOnlyList<ObservedServer> servers, AutopilotConfig? config = null)
+    {
+        ArgumentNullException.ThrowIfNull(servers);
+        if (FindProblem(servers) is { } problem)
+        {
+            throw new ArgumentException(problem, nameof(servers));
+        }
+
+        ObservedServer[] sorted = [.. servers.OrderBy(static server => new ServerId(server.Name))];
+        AutopilotInputs inputs = InputsOf(sorted, config ?? AutopilotConfig.Default);
+        AutopilotPromoter promoter = new();
+        AutopilotState earlier = new()
+        {
+            Servers =
+            [
+                .. sorted.Zip(inputs.KnownServers, (observed, known) =>
+                    new AutopilotServerState { Server = known,
+                        Health = new(true, inputs.Now + (Duration.Zero - observed.HealthyFor)) }),
+            ],
+        };
+        AutopilotState state = ComputeState(inputs, earlier, promoter).State!;
+        SortedDictionary<string, string> unhealthy = new(StringComparer.Ordinal);
+        foreach (AutopilotServerState server in state.Servers.Where(static server => !server.Health.Healthy))
+        {
+            unhealthy[server.Server.Name] = ExplainHealth(inputs, server);
+        }
+
+        if (servers.Count(static server => server is { IsVoter: true, IsAlive: true }) < Quorum(state.Voters.Count))
+        {
+            return new(state, unhealthy, [], ["planned nothing: fewer than a quorum of the voters are alive"]);
+        }
+
+        // Pruning counts the voters as they are, so it waits for a round in which no vote changes.
+        ReconcilePlan votes = Reconcile(inputs, state, promoter);
+        ReconcilePlan pruning = votes.Actions.Count > 0 ? ReconcilePlan.Empty : PruneDeadServers(inputs, state, promoter);
+        return new(
+            state, unhealthy, [.. votes.Actions.Concat(pruning.Actions).DistinctBy(static action => (action.Kind, action.Name))],
+            [.. votes.Refusals.Concat(pruning.Refusals).Select(static refusal => refusal.Reason)]);
+    }
+
+    private static string? FindProblem(IReadOnlyList<ObservedServer> servers)
+    {
+        SortedSet<string> names = new(StringComparer.Ordinal);
+        if (servers.FirstOrDefault(server => string.IsNullOrEmpty(server.Name) || !names.Add(server.Name)) is { } misnamed)
+        {
+            return $"Name \"{misnamed.Name}\": must not be empty or repeated";
+        }
+
+        return servers.Where(static server => server.IsLeader).ToArray() switch
+        {
+            [{ IsAlive: true, IsVoter: true }] => null,
+            [var leader] => $"the leader \"{leader.Name}\": must be alive and a voter",
+            var leaders => $"{leaders.Length} servers have IsLeader: exactly one must",
+        };
+    }
+
+    private static AutopilotInputs InputsOf(ObservedServer[] servers, AutopilotConfig config)
+    {
+        ObservedServer leader = servers.First(static server => server.IsLeader);
+        ulong index = leader.LastIndex ?? servers.Max(static server => server.LastIndex) ?? 1;
+        ulong term = leader.LastTerm ?? servers.Max(static server => server.LastTerm) ?? 1;
+
+        // Only differences of times count. Autopilot has run for long enough that the stabilization time applies.
+        WallTime now = new(0);
+        return new()
+        {
+            Now = now,
+            FirstStateTime = new(-long.MaxValue),
+            Config = config,
+            RaftServers =
+            [
+                .. servers.Select(static server =>
+                    new RaftServer(
+                        new(server.Name), new(server.Name), server.IsVoter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter)),
+            ],
+            KnownServers = [.. servers.Select(KnownServerOf)],
+            Leader = new(leader.Name),
+            IsLeader = true,
+            LastIndex = new(index),
+            LastTerm = new(term),
+            FetchedStats =
+            [
+                .. servers.Select(server => KeyValuePair.Create(
+                    new ServerId(server.Name),
+                    new ServerStats(server.LastContact, new(server.LastTerm ?? term), new(server.LastIndex ?? index)))),
+            ],
+        };
+    }
+
+    private static AutopilotServer KnownServerOf(ObservedServer server) => new()
+    {
+        Id = new(server.Name),
+        Name = server.Name,
+        NodeStatus = server.IsAlive ? NodeStatus.Alive : NodeStatus.Failed,
+        Version = server.Version,
+        RaftVersion = 3,
+        Meta = new SortedDictionary<string, string>(StringComparer.Ordinal)
+        {
+            [ServerTraits.ZoneTag] = server.Zone,
+            [ServerTraits.NonVoterTag] = server.IsReadReplica ? "1" : "0",
+        },
+    };
+}

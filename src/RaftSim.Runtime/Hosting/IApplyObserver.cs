@@ -1,0 +1,13 @@
+using RaftSim.Server;
+
+namespace RaftSim.Runtime;
+
+/// <summary>Lets a test read a state machine safely, and compare the results of all servers.</summary>
+internal interface IApplyObserver
+{
+    /// <summary>The apply thread holds this lock while it may change the state machine.</summary>
+    Lock Gate { get; }
+
+    /// <summary>Called on the apply thread after each entry.</summary>
+    void Applied(in AppliedEntry entry, in ApplyResult result);
+}

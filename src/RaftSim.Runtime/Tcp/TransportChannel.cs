@@ -1,0 +1,45 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// A connection between two servers. One thread may read while another one writes. A broken connection throws
+/// <see cref="SocketException"/> or <see cref="ObjectDisposedException"/>.
+/// </summary>
+internal abstract class TransportChannel
+{
+    /// <summary>The write timeout applies to chunks of this size, so that a link of 7 kB/s is still used.</summary>
+    protected const int ChunkBytes = 32 << 10;
+
+    /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
+    public IPAddress? DialedAddress { get; init; }
+
+    /// <summary>Whether the transport's own TLS protects the connection.</summary>
+    public virtual bool IsSecure => false;
+
+    /// <summary>Receives data; 0 at the end of the connection.</summary>
+    public abstract ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default);
+
+    /// <summary>Sends a short message of the handshake.</summary>
+    public abstract ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation);
+
+    /// <summary>
+    /// Sends frames without blocking, and completes synchronously if the system accepts them at once. Throws
+    /// <see cref="OperationCanceledException"/> if a chunk takes longer than the timeout.
+    /// </summary>
+    public abstract ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time);
+
+    /// <summary>Returns the connection as a stream.</summary>
+    /// <param name="disposed">
+    /// Called when the stream is disposed; <see langword="null"/> if that closes the connection.
+    /// </param>
+    public abstract Stream ToStream(Action? disposed = null);
+
+    /// <summary>Ends the connection immediately, and wakes a thread that reads from it.</summary>
+    public abstract void Close();
+
+    /// <summary>Returns the error of a stream as that of a socket.</summary>
+    protected static SocketException Broken(IOException fault) => fault.InnerException as SocketException
+        ?? new SocketException((int)SocketError.ConnectionReset, fault.GetBaseException().Message);
+}

@@ -1,0 +1,55 @@
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// A connection inside a WebSocket. It carries the same bytes as one over TCP; message boundaries mean nothing.
+/// </summary>
+internal sealed class WebSocketChannel(WebSocketByteStream stream) : TransportChannel
+{
+    public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
+    {
+        try
+        {
+            return await stream.ReadAsync(buffer, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException fault)
+        {
+            throw Broken(fault);
+        }
+    }
+
+    public override async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    {
+        try
+        {
+            await stream.WriteAsync(bytes, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException fault)
+        {
+            throw Broken(fault);
+        }
+    }
+
+    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
+    {
+        for (int sent = 0; sent < frames.Length; sent += ChunkBytes)
+        {
+            ValueTask write = SendAsync(frames.Slice(sent, Math.Min(ChunkBytes, frames.Length - sent)), CancellationToken.None);
+            if (write.IsCompleted)
+            {
+                await write.ConfigureAwait(false);
+                continue;
+            }
+
+            using CancellationTokenSource late = new(timeout, time);
+            await write.AsTask().WaitAsync(late.Token).ConfigureAwait(false);
+        }
+    }
+
+    public override Stream ToStream(Action? disposed = null)
+    {
+        stream.Disposed = disposed;
+        return stream;
+    }
+
+    public override void Close() => stream.Dispose();
+}

@@ -1,0 +1,51 @@
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>
+/// A writer and a reader on each server, so that every fault meets requests in flight, and the log grows and is compacted.
+/// </summary>
+internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory history)
+{
+    private volatile bool _isPaused;
+    private volatile bool _isStopped;
+
+    /// <summary>Whether no new requests are sent for now.</summary>
+    public bool IsPaused
+    {
+        set => _isPaused = value;
+    }
+
+    public void Start(int server)
+    {
+        Repeat(cluster.WriteIntervalMilliseconds, 0, (round, responded) => Write(server, round, responded));
+        Repeat(ClusterDriver.TickMilliseconds, 0, (_, responded) => history.Read(server, responded));
+    }
+
+    public void Stop() => _isStopped = true;
+
+    // A server's own counter makes most writes succeed. On the shared one, servers compete.
+    private void Write(int server, long round, Action<ServerReply> responded)
+    {
+        if (cluster.BackgroundCommand is { } command && round % 2 == 0)
+        {
+            history.Send(server, command, responded);
+        }
+        else
+        {
+            history.Increment(server, round % 4 == 3 ? "shared" : $"s{server}", responded);
+        }
+    }
+
+    private void Repeat(int milliseconds, long round, Action<long, Action<ServerReply>> send) => cluster.After(milliseconds, () =>
+    {
+        if (_isPaused && !_isStopped)
+        {
+            Repeat(milliseconds, round, send);
+        }
+        else if (!_isStopped)
+        {
+            send(round, _ => Repeat(milliseconds, round + 1, send));
+        }
+    });
+}

@@ -1,0 +1,161 @@
+using System.Buffers.Binary;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>
+/// Sends the requests of a run, and checks each response against those that had arrived before it was sent. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Nothing is known about the user's state machine, so its requests are checked by their log indexes. Values are checked on
+/// counters in the cluster's own records, which share the log, the snapshots and the read path with the state machine. A counter
+/// only grows, by check-and-set, so its history is linearizable if no response goes back and each value has one write.
+/// </remarks>
+internal sealed class RequestHistory(ClusterDriver cluster)
+{
+    private const string Prefix = "fault-test/";
+
+    private readonly Lock _gate = new();
+    private readonly List<ClientRequest> _requests = [];
+    private readonly Dictionary<string, CounterValue> _counters = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Counter, long Value), LogIndex> _writtenAt = [];
+    private readonly HashSet<LogIndex> _acknowledged = [];
+    private LogIndex _lastWrite;
+    private LogIndex _lastCommand;
+    private volatile string? _violation;
+
+    /// <summary>The first violation; <see langword="null"/> if there is none.</summary>
+    public string? Violation => _violation;
+
+    /// <summary>Called after each acknowledged write.</summary>
+    public Action? Acknowledged { get; set; }
+
+    /// <summary>The commands and queries of the schedule.</summary>
+    public IReadOnlyList<ClientRequest> Requests => Locked(() => _requests.ToArray());
+
+    /// <summary>Sends a command or query of the schedule.</summary>
+    public void SendListed(int server, ServerRequest request, Action<ServerReply> responded)
+    {
+        ClientRequest sent =
+            request is QueryRequest query ? new(true, query.Query) : new(false, ((ProposeRequest)request).Payload);
+        int position = Locked(() =>
+        {
+            _requests.Add(sent);
+            return _requests.Count - 1;
+        });
+        Send(server, request, reply =>
+        {
+            Locked(() => _requests[position] = new(sent.IsQuery, sent.Payload)
+            {
+                Outcome = reply switch
+                {
+                    ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } => RequestOutcome.Unknown,
+                    ErrorReply => RequestOutcome.Failed,
+                    _ => RequestOutcome.Succeeded,
+                },
+                Result = (reply as CommandReply)?.Result ?? (reply as QueryReply)?.Result ?? default,
+            });
+            responded(reply);
+        });
+    }
+
+    /// <summary>Adds 1 to a counter, if it still has the highest value that any response has shown.</summary>
+    public void Increment(int server, string counter, Action<ServerReply> responded)
+    {
+        CounterValue known = Locked(() => _counters.GetValueOrDefault(Prefix + counter));
+        byte[] next = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(next, known.Value + 1);
+        Send(server, new WriteRecordsRequest([new(Prefix + counter, next) { Cas = known.Index.Value }]), responded);
+    }
+
+    /// <summary>Reads all counters.</summary>
+    public void Read(int server, Action<ServerReply> responded) => Send(server, new GetRecordsRequest(Prefix), responded);
+
+    /// <summary>Sends any request, and checks its response.</summary>
+    public void Send(int server, ServerRequest request, Action<ServerReply> responded)
+    {
+        Knowledge before =
+            Locked(() => new Knowledge(_lastWrite, _lastCommand, request is GetRecordsRequest ? [.. _counters] : []));
+        cluster.Send(server, request, reply =>
+        {
+            if (Locked(() => Check(request, reply, before)) is { } violation)
+            {
+                _violation ??= $"{violation} (through s{server})";
+            }
+
+            if (reply is CommandReply or WriteRecordsReply { Applied: true })
+            {
+                Acknowledged?.Invoke();
+            }
+
+            responded(reply);
+        });
+    }
+
+    private static long ValueOf(ReadOnlyMemory<byte>? bytes) =>
+        bytes is { } set ? BinaryPrimitives.ReadInt64LittleEndian(set.Span) : 0;
+
+    private string? Check(ServerRequest request, ServerReply reply, Knowledge before)
+    {
+        switch (request, reply)
+        {
+            case (_, CommandReply command):
+                _lastCommand = LogIndex.Max(_lastCommand, command.Index);
+                return CheckWrite(command.Index, before);
+            case (_, QueryReply query) when query.Index < before.LastCommand:
+                return $"a read was stale: it saw index {query.Index} after a command at {before.LastCommand} was acknowledged";
+            case (WriteRecordsRequest { Writes: [var write] }, WriteRecordsReply { Applied: true } written):
+                return CheckWrite(written.Index, before) ?? Observe(write.Name, new(ValueOf(write.Value), written.Index));
+            case (_, RecordsReply { Records: { } records }):
+                return CheckRead(records, before);
+            default:
+                return null;
+        }
+    }
+
+    private string? CheckWrite(LogIndex index, Knowledge before)
+    {
+        _lastWrite = LogIndex.Max(_lastWrite, index);
+        return index > before.LastWrite && _acknowledged.Add(index)
+            ? null
+            : $"a write was lost: index {index} was acknowledged although the acknowledged log had reached it";
+    }
+
+    private string? CheckRead(IReadOnlyList<ClusterRecord> records, Knowledge before)
+    {
+        foreach ((string counter, CounterValue known) in before.Counters)
+        {
+            long value =
+                ValueOf(records.FirstOrDefault(one => string.Equals(one.Name, counter, StringComparison.Ordinal))?.Value);
+            if (value < known.Value)
+            {
+                return $"a write was lost or a read was stale: a counter had {value} after it had {known.Value}";
+            }
+        }
+
+        return records.Select(record => Observe(record.Name, new(ValueOf(record.Value), record.ModifyIndex)))
+            .FirstOrDefault(static violation => violation is not null);
+    }
+
+    private string? Observe(string counter, CounterValue seen)
+    {
+        _counters[counter] = _counters.GetValueOrDefault(counter) is var known && known.Value > seen.Value ? known : seen;
+        _writtenAt.TryAdd((counter, seen.Value), seen.Index);
+        return _writtenAt[(counter, seen.Value)] is var first && first != seen.Index
+            ? $"a write was lost: check-and-set took a counter to {seen.Value} at index {first}, and again at {seen.Index}"
+            : null;
+    }
+
+    private T Locked<T>(Func<T> action)
+    {
+        lock (_gate)
+        {
+            return action();
+        }
+    }
+
+    private readonly record struct CounterValue(long Value, LogIndex Index);
+
+    // What the responses had shown when a request was sent.
+    private sealed record Knowledge(LogIndex LastWrite, LogIndex LastCommand, KeyValuePair<string, CounterValue>[] Counters);
+}

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Simulation;
+
+namespace RaftSim.Testing;
+
+/// <summary>
+/// Checks State Machine Safety on real nodes: at each index, all servers apply the same command with the same result, which is
+/// also what its client was told. Thread-safe.
+/// </summary>
+internal sealed class ResultComparison
+{
+    private readonly ConcurrentDictionary<LogIndex, (string Witness, byte[] Command, byte[] Result)> _first = new();
+    private volatile string? _violation;
+
+    /// <summary>The first difference; <see langword="null"/> if there is none.</summary>
+    public string? Violation => _violation;
+
+    public IApplyObserver ObserverOf(string server) => new Observer(this, server);
+
+    public void Compare(string witness, LogIndex index, ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> result)
+    {
+        (string other, byte[] otherCommand, byte[] otherResult) =
+            _first.GetOrAdd(index, (witness, command.ToArray(), result.ToArray()));
+        if (!command.Span.SequenceEqual(otherCommand))
+        {
+            _violation ??= $"a write was lost: index {index} has the command {Readable.Of(otherCommand)} for {other}, "
+                + $"and {Readable.Of(command.Span)} for {witness}";
+        }
+        else if (!result.Span.SequenceEqual(otherResult))
+        {
+            _violation ??= $"the command {Readable.Of(command.Span)} at index {index} has the result "
+                + $"{Readable.Of(otherResult)} for {other}, and {Readable.Of(result.Span)} for {witness}: "
+                + "the state machine is not deterministic, or its snapshot lacks a part of the state";
+        }
+    }
+
+    private sealed class Observer(ResultComparison comparison, string server) : IApplyObserver
+    {
+        public Lock Gate { get; } = new();
+
+        // Entries without a payload are the cluster's own, such as ticks of its clock.
+        public void Applied(in AppliedEntry entry, in ApplyResult result)
+        {
+            if (!entry.Payload.IsEmpty && result.Outcome == ApplyOutcome.Applied)
+            {
+                comparison.Compare(server, entry.Index, entry.Payload, result.Result);
+            }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>A cluster at one moment of a fault test, alike on every target. It is valid only during the check.</summary>
+/// <typeparam name="TMachine">The state machine.</typeparam>
+public sealed class ClusterView<TMachine>
+    where TMachine : class, IStateMachine
+{
+    private ClusterView(ScheduleRun run, AutopilotState? health, AutopilotConfig? autopilot)
+    {
+        ClusterDriver cluster = run.Cluster;
+        Servers = [.. Enumerable.Range(0, cluster.Count).Select(server => new ServerView(cluster, server, health))];
+        Leader = cluster.Leader is int leader && leader < Servers.Count ? Servers[leader] : null;
+        (FailureTolerance, IsHealthy, Autopilot) = (health?.FailureTolerance, health?.Healthy, autopilot);
+        StateMachines = [.. run.Members.Select(cluster.StateMachineOf).Cast<TMachine>()];
+        Requests = run.History.Requests;
+    }
+
+    /// <summary>All servers that have ever started, by their numbers.</summary>
+    public IReadOnlyList<ServerView> Servers { get; }
+
+    /// <summary>The running server that leads the highest term; <see langword="null"/> if none leads.</summary>
+    public ServerView? Leader { get; }
+
+    /// <summary>Whether autopilot reports every member as healthy; <see langword="null"/> if no leader has responded.</summary>
+    public bool? IsHealthy { get; }
+
+    /// <summary>The failure tolerance that autopilot reports; <see langword="null"/> if no leader has responded.</summary>
+    public int? FailureTolerance { get; }
+
+    /// <summary>The leader's autopilot settings; <see langword="null"/> if no leader has responded.</summary>
+    public AutopilotConfig? Autopilot { get; }
+
+    /// <summary>
+    /// The state machines of the running servers, except those that the leader's configuration lacks. They do not change during
+    /// the check.
+    /// </summary>
+    public IReadOnlyList<TMachine> StateMachines { get; }
+
+    /// <summary>The schedule's commands and queries so far, in the order in which they were sent.</summary>
+    public IReadOnlyList<ClientRequest> Requests { get; }
+
+    internal static async Task ShowAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)
+    {
+        // The requests are also made without a check, so that adding one does not change a simulated run.
+        AutopilotState? health = await run.GetHealthAsync();
+        ServerReply? settings =
+            health is null ? null : await run.RequestAsync(
+                run.Resolve(FaultStep.Leader), new GetAutopilotConfigRequest(Stale: true));
+        run.Cluster.WithStateMachines(() => check?.Invoke(new(run, health, (settings as AutopilotConfigReply)?.Config)));
+    }
+}

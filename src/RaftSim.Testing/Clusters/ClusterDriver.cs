@@ -1,0 +1,91 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>The Raft state of one server.</summary>
+internal readonly record struct NodeState(
+    ServerId Id, RaftRole Role, Term Term, LogIndex LastIndex, LogIndex Applied, Configuration Configuration,
+    LogIndex ConfigurationIndex);
+
+/// <summary>
+/// The operations that a schedule needs of a target. <see cref="ScheduleRun"/> calls them only where they apply. Requests and
+/// timers use callbacks, because continuations on the thread pool would make a simulated run depend on timing.
+/// </summary>
+internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
+{
+    /// <summary>The resolution of all waits.</summary>
+    public const int TickMilliseconds = 20;
+
+    public ClusterSetup Setup => setup;
+
+    /// <summary>The settings that the first leader stores.</summary>
+    public AutopilotConfig InitialAutopilot => field ??= setup.ApplyTo(new(), 0).InitialAutopilot;
+
+    /// <summary>The time between two writes of a background client.</summary>
+    public virtual int WriteIntervalMilliseconds => TickMilliseconds;
+
+    /// <summary>A command that background clients send in place of half their writes.</summary>
+    public virtual ProposeRequest? BackgroundCommand => null;
+
+    /// <summary>The number of servers that have ever started.</summary>
+    public abstract int Count { get; }
+
+    /// <summary>The running server that leads the highest term.</summary>
+    public int? Leader => Enumerable.Range(0, Count).Where(server => IsRunning(server) && StateOf(server).Role == RaftRole.Leader)
+        .Cast<int?>().MaxBy(server => StateOf(server!.Value).Term);
+
+    public abstract Task StartAsync();
+
+    /// <summary>Lets a tick pass. Throws if a server or one of the target's own checks has failed.</summary>
+    public abstract Task TickAsync();
+
+    public abstract void After(int milliseconds, Action action);
+
+    /// <summary>Sends a request through a server, running or not. There is exactly one response.</summary>
+    public abstract void Send(int server, ServerRequest request, Action<ServerReply> responded);
+
+    public abstract ServerAddress AddressOf(int server);
+
+    public abstract bool IsRunning(int server);
+
+    public abstract NodeState StateOf(int server);
+
+    /// <summary>
+    /// Returns the latest state machine of a running server, to be used inside <see cref="WithStateMachines"/>.
+    /// </summary>
+    public abstract IStateMachine StateMachineOf(int server);
+
+    /// <summary>Runs an action while no state machine changes.</summary>
+    public abstract void WithStateMachines(Action action);
+
+    public abstract Task CrashAsync(int server);
+
+    public abstract Task StartAsync(int server);
+
+    public abstract Task AddServerAsync();
+
+    public abstract Task PauseAsync(int server);
+
+    public abstract void Resume(int server);
+
+    public abstract void Block(int from, int to);
+
+    public abstract void SetLatency(int one, int other, int milliseconds);
+
+    public abstract void SetLoss(int percent);
+
+    /// <summary>Ends all faults of the network.</summary>
+    public abstract void Heal();
+
+    /// <summary>Notes that the removal of a server was acknowledged.</summary>
+    public virtual void NoteLeft(int server)
+    {
+    }
+
+    /// <summary>Runs further checks when the cluster has converged.</summary>
+    public virtual Task CheckConvergedAsync(ScheduleRun run) => Task.CompletedTask;
+
+    public abstract ValueTask DisposeAsync();
+}

@@ -1,0 +1,41 @@
+using RaftSim.Autopilot;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>The servers for one run of a schedule. Their settings are the same on every target.</summary>
+/// <param name="Schedule">The schedule.</param>
+/// <param name="CreateStateMachine">Creates a state machine.</param>
+/// <param name="Configure">The user's settings.</param>
+internal sealed record ClusterSetup(
+    FaultSchedule Schedule, Func<IStateMachine> CreateStateMachine, Action<RaftServerOptions>? Configure)
+{
+    /// <summary>The most servers that the schedule can start.</summary>
+    public int Capacity { get; init; } =
+        Math.Min(
+            LocalCluster.ServersMax, Schedule.Servers + Schedule.Steps.Count(static step => step.Kind == FaultStepKind.Join));
+
+    /// <summary>Sets the settings of a server, so that elections, snapshots and pruning all happen within seconds.</summary>
+    public RaftServerOptions ApplyTo(RaftServerOptions options, int server)
+    {
+        options.Name = $"s{server}";
+        options.ElectionTimeout = Duration.Milliseconds(400);
+        options.HeartbeatInterval = Duration.Milliseconds(40);
+        options.AnnounceInterval = Duration.Milliseconds(100);
+        options.FailureTimeout = Duration.Seconds(1);
+        options.RequestTimeout = Duration.Milliseconds(1_500);
+        options.RpcHoldTimeout = Duration.Milliseconds(500);
+        options.AutopilotStateInterval = Duration.Milliseconds(100);
+        options.AutopilotReconcileInterval = Duration.Milliseconds(200);
+        options.SnapshotEntries = 20;
+        options.TrailingEntries = 4;
+        options.InitialAutopilot = AutopilotConfig.Default with
+        {
+            LastContactThreshold = Duration.Milliseconds(500),
+            ServerStabilizationTime = Duration.Milliseconds(200),
+        };
+        Configure?.Invoke(options);
+        return options;
+    }
+}

@@ -1,0 +1,184 @@
+using System.Collections.Concurrent;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>Runs a schedule on a <see cref="LocalCluster"/> whose transports a <see cref="FaultyNetwork"/> wraps.</summary>
+internal class RealCluster : ClusterDriver
+{
+    // One cluster with its clients keeps most of a core busy, and FsCheck may start many at once.
+    private static readonly SemaphoreSlim _cores = new(Environment.ProcessorCount);
+
+    private readonly TransportFactory _transport;
+    private readonly IRaftEngine? _engine;
+    private readonly ServerAddress[] _addresses;
+    private readonly ScratchFolder _folder = new();
+    private readonly ConcurrentDictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
+    private readonly ResultComparison _results = new();
+    private LocalCluster? _cluster;
+    private int _created;
+    private bool _hasCore;
+    private volatile string? _twoLeaders;
+
+    public RealCluster(ClusterSetup setup, TransportFactory transport, IRaftEngine? engine)
+        : base(setup)
+    {
+        (_transport, _engine) = (transport, engine);
+        _addresses = [.. Enumerable.Range(0, setup.Capacity).Select(static _ => LoopbackAddresses.Next())];
+        Network = new(setup.Schedule.Seed) { Sent = NoteHeartbeat };
+    }
+
+    public FaultyNetwork Network { get; }
+
+    public LocalCluster Nodes => _cluster ?? throw new InvalidOperationException("the cluster was not started");
+
+    public override int Count => Nodes.Servers.Count;
+
+    public FaultyLink Link(int from, int to) => Network.Link(_addresses[from], _addresses[to]);
+
+    public override async Task StartAsync()
+    {
+        await _cores.WaitAsync();
+        _hasCore = true;
+        _cluster = new(new LocalClusterOptions
+        {
+            Servers = Setup.Schedule.Servers,
+            DataFolder = _folder.Path,
+            StateMachine = name => _machines[name] = Setup.CreateStateMachine(),
+            Configure = options => Configure(options, _created++),
+        });
+        await _cluster.StartAsync();
+    }
+
+    public override async Task TickAsync()
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
+        await (Nodes.Completion.IsFaulted ? Nodes.Completion : Task.CompletedTask);
+        CheckFailedException.ThrowIf(_twoLeaders ?? _results.Violation);
+    }
+
+    public override void After(int milliseconds, Action action) =>
+        _ = ThenAsync(Task.Delay(TimeSpan.FromMilliseconds(milliseconds), TimeProvider.System), action);
+
+    public override void Send(int server, ServerRequest request, Action<ServerReply> responded)
+    {
+        Task<ServerReply> response = Nodes.Servers[server].RequestAsync(request);
+        _ = ThenAsync(response, () =>
+        {
+            if ((request, response.Result) is (ProposeRequest command, CommandReply reply))
+            {
+                _results.Compare("a client", reply.Index, command.Payload, reply.Result);
+            }
+
+            responded(response.Result);
+        });
+    }
+
+    public override ServerAddress AddressOf(int server) => _addresses[server];
+
+    public override bool IsRunning(int server) => Nodes.Servers[server].IsRunning;
+
+    public override NodeState StateOf(int server)
+    {
+        ServerStatus status = Nodes.Servers[server].Status;
+        return new(
+            status.Id, status.Role, status.Term, status.LastIndex, status.Applied, status.Configuration,
+                status.ConfigurationIndex);
+    }
+
+    public override IStateMachine StateMachineOf(int server) => _machines[Nodes.Servers[server].Name];
+
+    public override void WithStateMachines(Action action)
+    {
+        Lock[] gates = [.. Nodes.Servers.Select(static server => server.Options.ApplyObserver!.Gate)];
+        Array.ForEach(gates, static gate => gate.Enter());
+        try
+        {
+            action();
+        }
+        finally
+        {
+            Array.ForEach(gates, static gate => gate.Exit());
+        }
+    }
+
+    public override Task CrashAsync(int server) => Nodes.Servers[server].KillAsync();
+
+    public override Task StartAsync(int server) => Nodes.Servers[server].StartAsync();
+
+    public override Task AddServerAsync() => Nodes.AddServerAsync();
+
+    public override Task PauseAsync(int server) => UnlessStoppedAsync(server, static node => node.PauseAsync());
+
+    public override void Resume(int server) => _ = UnlessStoppedAsync(server, static node =>
+    {
+        node.Resume();
+        return Task.CompletedTask;
+    });
+
+    public override void Block(int from, int to) => Link(from, to).Block();
+
+    public override void SetLatency(int one, int other, int milliseconds) =>
+        Link(one, other).Latency = Link(other, one).Latency = TimeSpan.FromMilliseconds(milliseconds);
+
+    public override void SetLoss(int percent)
+    {
+        foreach (ServerAddress from in _addresses)
+        {
+            Array.ForEach(_addresses, to => Network.Link(from, to).LossPercent = from == to ? 0 : percent);
+        }
+    }
+
+    public override void Heal() => Network.Heal();
+
+    public override async ValueTask DisposeAsync()
+    {
+        Network.Heal();
+        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _folder.Delete();
+        _ = _hasCore ? _cores.Release() : 0;
+    }
+
+    protected virtual void Configure(RaftServerOptions options, int server)
+    {
+        Setup.ApplyTo(options, server);
+        ServerAddress address = options.Address = _addresses[server];
+        options.Transport = received => Network.Wrap(address, _transport(address, received));
+        options.Engine = _engine;
+        options.DataFolder = Path.Combine(_folder.Path, options.Name);
+        options.ApplyObserver = _results.ObserverOf(options.Name);
+    }
+
+    private static async Task ThenAsync(Task first, Action action)
+    {
+        await first.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        action();
+    }
+
+    // A server that was asked to leave may stop by itself at any moment.
+    private async Task UnlessStoppedAsync(int server, Func<LocalServer, Task> action)
+    {
+        try
+        {
+            await action(Nodes.Servers[server]);
+        }
+        catch (InvalidOperationException) when (!IsRunning(server))
+        {
+            // There is no process to pause or resume.
+        }
+    }
+
+    // Only a leader sends heartbeats with a term.
+    private void NoteHeartbeat(ServerAddress sender, Envelope envelope)
+    {
+        if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.Heartbeat, Term: var term } }
+            && term != Term.Zero && _leaders.GetOrAdd(term, sender) is var first && first != sender)
+        {
+            _twoLeaders =
+                $"s{Array.IndexOf(_addresses, first)} and s{Array.IndexOf(_addresses, sender)} have both led in term {term}";
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation;
+
+namespace RaftSim.Testing;
+
+/// <summary>Runs a schedule in a <see cref="SimWorld"/>. Every method completes synchronously.</summary>
+internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
+{
+    private SimWorld? _world;
+    private int _added;
+
+    public SimWorld World => _world ?? throw new InvalidOperationException("the cluster was not started");
+
+    public override int Count => Setup.Schedule.Servers + _added;
+
+    public override Task StartAsync()
+    {
+        _world = new(Setup.Schedule.Seed, Setup.Capacity, new SimOptions
+        {
+            StateMachine = Setup.CreateStateMachine,
+            Newcomers = Setup.Capacity - Setup.Schedule.Servers,
+            NewcomersJoin = true,
+            Configure = (server, simulated) => Setup.ApplyTo(new(), server)
+                .ToServerOptions(simulated.Address, simulated.WallClockOrigin) with
+            {
+                Name = simulated.Name, Peers = simulated.Peers, SegmentBytes = simulated.SegmentBytes,
+            },
+        });
+        return Task.CompletedTask;
+    }
+
+    public override Task TickAsync() => Do(() => World.RunFor(Duration.Milliseconds(TickMilliseconds)));
+
+    public override void After(int milliseconds, Action action) =>
+        World.Callers.After(Duration.Milliseconds(milliseconds), action);
+
+    public override void Send(int server, ServerRequest request, Action<ServerReply> responded) =>
+        World.Calls.CallAsProgram(server, request, responded);
+
+    public override ServerAddress AddressOf(int server) => World.AddressOf(server);
+
+    public override bool IsRunning(int server) => World.IsUp(server);
+
+    public override NodeState StateOf(int server)
+    {
+        // The world keeps the status only as far as its checkers need it.
+        RaftStatus status = World.At(server).Node?.Consensus?.Status ?? World.Status(server);
+        return new(
+            status.Self, status.Role, status.Term, status.LastIndex, status.Applied, status.Configuration,
+                status.ConfigurationIndex);
+    }
+
+    public override IStateMachine StateMachineOf(int server) => World.StateMachine(server);
+
+    public override void WithStateMachines(Action action) => action();
+
+    public override Task CrashAsync(int server) => Do(() => World.Crash(server));
+
+    public override Task StartAsync(int server) => Do(() => World.Restart(server));
+
+    public override Task AddServerAsync() => Do(() =>
+    {
+        // As in a LocalCluster, it knows all earlier servers, also those that are down.
+        int server = Count;
+        _added++;
+        World.Membership.AddServer(server, [.. Enumerable.Range(0, server).Select(AddressOf)]);
+    });
+
+    public override Task PauseAsync(int server) => Do(() => World.Pause(server, SimWorld.DurationMax));
+
+    public override void Resume(int server) => World.Processes.Unpause(World.At(server));
+
+    public override void Block(int from, int to) => World.Block(from, to);
+
+    public override void SetLatency(int one, int other, int milliseconds) =>
+        World.Links.DelayLink(one, other, Duration.Milliseconds(milliseconds));
+
+    public override void SetLoss(int percent) =>
+        World.Network.Options = World.Network.Options with { DropPerMille = percent * 10 };
+
+    public override void Heal()
+    {
+        World.Network.Options = LinkOptions.Calm;
+        World.Heal();
+    }
+
+    public override void NoteLeft(int server) => World.Membership.HasLeft(server);
+
+    public override ValueTask DisposeAsync()
+    {
+        _world?.CloseStateMachines();
+        return ValueTask.CompletedTask;
+    }
+
+    private static Task Do(Action action)
+    {
+        action();
+        return Task.CompletedTask;
+    }
+}

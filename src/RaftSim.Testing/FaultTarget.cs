@@ -1,0 +1,33 @@
+using RaftSim.DotNext;
+
+namespace RaftSim.Testing;
+
+/// <summary>What runs a fault schedule. Only the simulator replays one exactly.</summary>
+public sealed class FaultTarget
+{
+    private readonly string _name;
+
+    internal FaultTarget(string name, Func<ClusterSetup, ClusterDriver> create) => (_name, Create) = (name, create);
+
+    /// <summary>The deterministic simulator, in virtual time. Its checkers also verify every step of Raft.</summary>
+    public static FaultTarget Simulator { get; } = new("the simulator", static setup => new SimulatedCluster(setup));
+
+    internal Func<ClusterSetup, ClusterDriver> Create { get; }
+
+    /// <summary>Returns real nodes of the built-in engine, with threads, files and a transport.</summary>
+    public static FaultTarget Builtin(TransportFactory transport)
+    {
+        ArgumentNullException.ThrowIfNull(transport);
+        return new("built-in nodes", setup => new RealCluster(setup, transport, engine: null));
+    }
+
+    /// <summary>Returns real nodes of DotNext. The transport must be an <see cref="Runtime.IStreamTransport"/>.</summary>
+    public static FaultTarget DotNext(TransportFactory transport)
+    {
+        ArgumentNullException.ThrowIfNull(transport);
+        return new("DotNext nodes", setup => new RealCluster(setup, transport, new DotNextEngine()));
+    }
+
+    /// <inheritdoc/>
+    public override string ToString() => _name;
+}

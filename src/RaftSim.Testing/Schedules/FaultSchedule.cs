@@ -1,0 +1,35 @@
+using System.Globalization;
+using RaftSim.Runtime;
+
+namespace RaftSim.Testing;
+
+/// <summary>A cluster size and the steps that the cluster lives through. It prints as the C# code that creates it.</summary>
+public sealed class FaultSchedule
+{
+    /// <summary>Creates a schedule.</summary>
+    /// <param name="servers">The number of servers at the start, 1 to 9.</param>
+    /// <param name="seed">Decides everything else in the simulator, and only which messages are lost on real nodes.</param>
+    /// <param name="steps">The steps, in order.</param>
+    public FaultSchedule(int servers, ulong seed, IEnumerable<FaultStep> steps)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, LocalCluster.ServersMax);
+        (Servers, Seed, Steps) = (servers, seed, [.. steps]);
+    }
+
+    /// <summary>The number of servers at the start.</summary>
+    public int Servers { get; }
+
+    /// <summary>The seed.</summary>
+    public ulong Seed { get; }
+
+    /// <summary>The steps.</summary>
+    public IReadOnlyList<FaultStep> Steps { get; }
+
+    /// <summary>Returns the C# expression that creates this schedule.</summary>
+    public override string ToString()
+    {
+        string steps = string.Concat(Steps.Select(static step => $"    {step},\n"));
+        return string.Create(CultureInfo.InvariantCulture, $"new FaultSchedule(servers: {Servers}, seed: {Seed},\n[\n{steps}])");
+    }
+}

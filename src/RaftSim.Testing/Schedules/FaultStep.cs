@@ -1,0 +1,151 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>
+/// One step of a <see cref="FaultSchedule"/>. Servers are numbered from 0, and a number that is too high wraps around. A step
+/// that cannot apply, such as crashing a crashed server, does nothing, so that every part of a schedule is a schedule.
+/// </summary>
+public sealed class FaultStep
+{
+    /// <summary>In place of a server's number: whichever server leads at that moment, or else the first running one.</summary>
+    public const int Leader = -1;
+
+    private readonly string _code;
+
+    private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
+        : this($"FaultStep.{kind}({string.Join(", ", arguments)})", run) => Kind = kind;
+
+    /// <summary>Creates a step that only this repository's tests have. It counts as a wait.</summary>
+    internal FaultStep(string code, Func<ScheduleRun, Task> run) => (_code, Run) = (code, run);
+
+    /// <summary>The kind of the step.</summary>
+    public FaultStepKind Kind { get; private init; }
+
+    internal Func<ScheduleRun, Task> Run { get; }
+
+    /// <summary>The command or query; <see langword="null"/> for other steps.</summary>
+    internal ServerRequest? Request { get; private init; }
+
+    /// <summary>The same request without <see cref="Via"/>; <see langword="null"/> if this is that one.</summary>
+    internal FaultStep? ViaLeader { get; private init; }
+
+    /// <summary>Lets time pass.</summary>
+    public static FaultStep Wait(int milliseconds) =>
+        new(FaultStepKind.Wait, run => run.WaitAsync(milliseconds), Print(milliseconds));
+
+    /// <summary>
+    /// Sends a command to the state machine through the leader, and waits up to 300 ms for its response. It is not retried.
+    /// </summary>
+    public static FaultStep Command(byte[] command) => ForRequest(FaultStepKind.Command, new ProposeRequest(command), command);
+
+    /// <summary>Sends a command in UTF-8.</summary>
+    public static FaultStep Command(string command) => Command(Encoding.UTF8.GetBytes(command));
+
+    /// <summary>Sends a linearizable query to the state machine, in the same way as a command.</summary>
+    public static FaultStep Query(byte[] query) => ForRequest(FaultStepKind.Query, new QueryRequest(query), query);
+
+    /// <summary>Sends a query in UTF-8.</summary>
+    public static FaultStep Query(string query) => Query(Encoding.UTF8.GetBytes(query));
+
+    /// <summary>Crashes a server. It keeps its disk.</summary>
+    public static FaultStep Crash(int server) =>
+        new(FaultStepKind.Crash, run => run.CrashAsync(run.Resolve(server)), PrintServer(server));
+
+    /// <summary>Starts a server that has crashed. One that runs crashes first.</summary>
+    public static FaultStep Restart(int server) =>
+        new(FaultStepKind.Restart, run => run.RestartAsync(run.Resolve(server)), PrintServer(server));
+
+    /// <summary>Pauses the process of a server, as a long garbage collection does. The next steps run meanwhile.</summary>
+    public static FaultStep Pause(int server, int milliseconds) => new(
+        FaultStepKind.Pause, run => run.PauseAsync(run.Resolve(server), milliseconds), PrintServer(server), Print(milliseconds));
+
+    /// <summary>Cuts a group of servers off from all others. Partitions add up.</summary>
+    public static FaultStep Partition(params int[] group) =>
+        new(FaultStepKind.Partition, Do(run => run.Partition([.. group.Select(run.Resolve)])), [.. group.Select(PrintServer)]);
+
+    /// <summary>Makes a one-way partition: nothing that one server sends reaches another.</summary>
+    public static FaultStep Block(int from, int to) =>
+        new(FaultStepKind.Block, Do(run => run.Block(run.Resolve(from), run.Resolve(to))), PrintServer(from), PrintServer(to));
+
+    /// <summary>Adds latency to each direction between two servers.</summary>
+    public static FaultStep Latency(int one, int other, int milliseconds) => new(
+        FaultStepKind.Latency, Do(run => run.SetLatency(run.Resolve(one), run.Resolve(other), milliseconds)),
+        PrintServer(one), PrintServer(other), Print(milliseconds));
+
+    /// <summary>Loses a share of all messages, from 0 to 100 percent.</summary>
+    public static FaultStep Loss(int percent)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(percent, 100);
+        return new(FaultStepKind.Loss, Do(run => run.Cluster.SetLoss(percent)), Print(percent));
+    }
+
+    /// <summary>Ends all partitions, latency and loss.</summary>
+    public static FaultStep Heal() => new(FaultStepKind.Heal, Do(static run => run.Cluster.Heal()));
+
+    /// <summary>Brings back a server that has left, or else starts a new one that asks to join, up to nine in all.</summary>
+    public static FaultStep Join() => new(FaultStepKind.Join, static run => run.JoinAsync());
+
+    /// <summary>Asks a server to leave the cluster. If that is acknowledged, it stays away until a <see cref="Join"/>.</summary>
+    public static FaultStep Leave(int server) =>
+        new(FaultStepKind.Leave, run => run.LeaveAsync(run.Resolve(server)), PrintServer(server));
+
+    /// <summary>Asks the leader to transfer leadership to a server.</summary>
+    public static FaultStep TransferLeadership(int to) => new(
+        FaultStepKind.TransferLeadership,
+        run => run.RequestAsync(
+            run.Resolve(Leader), new TransferLeadershipRequest(null, run.Cluster.AddressOf(run.Resolve(to)).Value)),
+        PrintServer(to));
+
+    /// <summary>Changes autopilot's settings. The others return to their initial values.</summary>
+    public static FaultStep Autopilot(bool cleanupDeadServers, int minQuorum) => new(
+        FaultStepKind.Autopilot,
+        run => run.RequestAsync(run.Resolve(Leader), new SetAutopilotConfigRequest(
+            run.Cluster.InitialAutopilot with { CleanupDeadServers = cleanupDeadServers, MinQuorum = (ulong)minQuorum }, null)),
+        $"cleanupDeadServers: {(cleanupDeadServers ? "true" : "false")}", $"minQuorum: {Print(minQuorum)}");
+
+    /// <summary>Returns this command or query, sent through a given server.</summary>
+    public FaultStep Via(int server)
+    {
+        FaultStep plain = ViaLeader ?? this;
+        ServerRequest request = Request ?? throw new InvalidOperationException($"{this}: only a command or query has a route");
+        return server == Leader ? plain : new(
+            $"{plain}.Via({PrintServer(server)})", run => run.SendAsync(run.Resolve(server), request))
+        {
+            Kind = Kind, Request = request, ViaLeader = plain,
+        };
+    }
+
+    /// <summary>Returns the C# expression that creates this step.</summary>
+    public override string ToString() => _code;
+
+    private static FaultStep ForRequest(FaultStepKind kind, ServerRequest request, byte[] payload) =>
+        new(kind, run => run.SendAsync(run.Resolve(Leader), request), PrintPayload(payload)) { Request = request };
+
+    private static Func<ScheduleRun, Task> Do(Action<ScheduleRun> action) => run =>
+    {
+        action(run);
+        return Task.CompletedTask;
+    };
+
+    private static string Print(int value, [CallerArgumentExpression(nameof(value))] string name = "")
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(value, name);
+        return value.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private static string PrintServer(int server) => server == Leader ? $"FaultStep.{nameof(Leader)}" : Print(server);
+
+    private static string PrintPayload(byte[] payload)
+    {
+        ArgumentNullException.ThrowIfNull(payload);
+        string text = Encoding.UTF8.GetString(payload);
+        return Utf8.IsValid(payload) && text.All(static one => one == ' ' || !(char.IsControl(one) || char.IsWhiteSpace(one)))
+            ? $"\"{text.Replace("\\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\""
+            : $"Convert.FromHexString(\"{Convert.ToHexString(payload)}\")";
+    }
+}

@@ -1,0 +1,50 @@
+namespace RaftSim.Testing;
+
+/// <summary>The kinds of <see cref="FaultStep"/>. Each has a method of the same name there.</summary>
+public enum FaultStepKind
+{
+    /// <inheritdoc cref="FaultStep.Wait"/>
+    Wait,
+
+    /// <inheritdoc cref="FaultStep.Command(byte[])"/>
+    Command,
+
+    /// <inheritdoc cref="FaultStep.Query(byte[])"/>
+    Query,
+
+    /// <inheritdoc cref="FaultStep.Crash"/>
+    Crash,
+
+    /// <inheritdoc cref="FaultStep.Restart"/>
+    Restart,
+
+    /// <inheritdoc cref="FaultStep.Pause"/>
+    Pause,
+
+    /// <inheritdoc cref="FaultStep.Partition"/>
+    Partition,
+
+    /// <inheritdoc cref="FaultStep.Block"/>
+    Block,
+
+    /// <inheritdoc cref="FaultStep.Latency"/>
+    Latency,
+
+    /// <inheritdoc cref="FaultStep.Loss"/>
+    Loss,
+
+    /// <inheritdoc cref="FaultStep.Heal"/>
+    Heal,
+
+    /// <inheritdoc cref="FaultStep.Join"/>
+    Join,
+
+    /// <inheritdoc cref="FaultStep.Leave"/>
+    Leave,
+
+    /// <inheritdoc cref="FaultStep.TransferLeadership"/>
+    TransferLeadership,
+
+    /// <inheritdoc cref="FaultStep.Autopilot"/>
+    Autopilot,
+}

@@ -1,0 +1,234 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>Gives the steps of a schedule the same meaning on every target.</summary>
+/// <remarks>Time is counted in ticks, so that a stalled test process does not run into a timeout.</remarks>
+internal sealed class ScheduleRun
+{
+    /// <summary>Longer than the servers' request timeout, so that every running server responds.</summary>
+    public const int ResponseLimitMilliseconds = 3_000;
+
+    private const int StepWaitMilliseconds = 300;
+    private const int RecoveryLimitMilliseconds = 90_000;
+
+    private readonly Dictionary<int, long> _pausedUntil = [];
+
+    // The servers whose removal was requested, and those for which it was acknowledged. The latter stay down.
+    private readonly HashSet<int> _mayHaveLeft = [];
+    private readonly SortedSet<int> _left = [];
+    private long _now;
+
+    public ScheduleRun(ClusterDriver cluster)
+    {
+        Cluster = cluster;
+        History = new(cluster);
+        Clients = new(cluster, History);
+    }
+
+    public ClusterDriver Cluster { get; }
+
+    public RequestHistory History { get; }
+
+    public BackgroundClients Clients { get; }
+
+    /// <summary>The running servers, without those that the leader's configuration lacks.</summary>
+    public int[] Members
+    {
+        get
+        {
+            Configuration? configuration = Cluster.Leader is int leader ? Cluster.StateOf(leader).Configuration : null;
+            return
+            [
+                .. Enumerable.Range(0, Cluster.Count)
+                    .Where(server => Cluster.IsRunning(server) && configuration?.Contains(Cluster.StateOf(server).Id) != false),
+            ];
+        }
+    }
+
+    /// <summary>
+    /// The servers that must be members after healing. A later server needs an earlier one to ask for admission.
+    /// </summary>
+    public IEnumerable<int> ExpectedMembers =>
+        Enumerable.Range(0, Cluster.Setup.Schedule.Servers).All(_mayHaveLeft.Contains)
+            ? []
+            : Enumerable.Range(0, Cluster.Count).Except(_mayHaveLeft);
+
+    /// <summary>Starts the servers, and waits until they have formed a cluster.</summary>
+    public async Task StartAsync()
+    {
+        await Cluster.StartAsync();
+        await RequireAsync("the servers did not form a cluster", async () =>
+            Cluster.Leader is int leader && Members.Length == Cluster.Count && await ServesAsync(leader));
+        Array.ForEach(Members, Clients.Start);
+    }
+
+    /// <summary>Returns the server that a step's number means now.</summary>
+    public int Resolve(int server) => server == FaultStep.Leader
+        ? Cluster.Leader ?? Enumerable.Range(0, Cluster.Count).FirstOrDefault(Cluster.IsRunning)
+        : server % Cluster.Count;
+
+    /// <summary>Lets a tick pass. Throws if a check has failed.</summary>
+    public async Task TickAsync()
+    {
+        await Cluster.TickAsync();
+        _now += ClusterDriver.TickMilliseconds;
+        CheckFailedException.ThrowIf(History.Violation);
+        ResumeWhere(until => until <= _now);
+    }
+
+    public Task WaitAsync(int milliseconds) => WaitUntilAsync(static () => false, milliseconds);
+
+    /// <summary>Waits until a condition holds, but no longer than a limit.</summary>
+    public async Task WaitUntilAsync(Func<bool> condition, int milliseconds)
+    {
+        for (long end = _now + milliseconds; _now < end && !condition();)
+        {
+            await TickAsync();
+        }
+    }
+
+    /// <summary>Repeats an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
+    public async Task RequireAsync(string failure, Func<Task<bool>> attempt)
+    {
+        for (long end = _now + RecoveryLimitMilliseconds; !await attempt(); await TickAsync())
+        {
+            if (_now >= end)
+            {
+                AutopilotState? health = await GetHealthAsync();
+                IEnumerable<string> servers = Enumerable.Range(0, Cluster.Count)
+                    .Select(server => (View: new ServerView(Cluster, server, health), State: Cluster.StateOf(server)))
+                    .Select(static one => $"\n  {one.View}, {one.State.Role}, last index {one.State.LastIndex}, "
+                        + $"applied {one.State.Applied}, healthy: {one.View.IsHealthy}");
+                throw new CheckFailedException($"{failure} within {RecoveryLimitMilliseconds / 1_000} s{string.Concat(servers)}");
+            }
+        }
+    }
+
+    /// <summary>Sends a command or query of the schedule.</summary>
+    public Task SendAsync(int server, ServerRequest request) =>
+        ResponseOfAsync(responded => History.SendListed(server, request, responded), StepWaitMilliseconds);
+
+    /// <summary>Sends a request. Returns <see langword="null"/> if it is still in flight after a time.</summary>
+    public Task<ServerReply?> RequestAsync(int server, ServerRequest request, int milliseconds = StepWaitMilliseconds) =>
+        ResponseOfAsync(responded => History.Send(server, request, responded), milliseconds);
+
+    /// <summary>Returns whether a write and a read get through a server.</summary>
+    public async Task<bool> ServesAsync(int server) =>
+        await ResponseOfAsync(responded => History.Increment(server, "probe", responded), ResponseLimitMilliseconds)
+            is WriteRecordsReply
+        && await ResponseOfAsync(responded => History.Read(server, responded), ResponseLimitMilliseconds) is RecordsReply;
+
+    /// <summary>Returns the leader's autopilot state; <see langword="null"/> if no leader responds.</summary>
+    public async Task<AutopilotState?> GetHealthAsync() => Cluster.Leader is int leader && !_pausedUntil.ContainsKey(leader)
+        ? (await RequestAsync(leader, new GetAutopilotHealthRequest()) as AutopilotHealthReply)?.State
+        : null;
+
+    public Task CrashAsync(int server)
+    {
+        _pausedUntil.Remove(server);
+        return Cluster.IsRunning(server) ? Cluster.CrashAsync(server) : Task.CompletedTask;
+    }
+
+    /// <summary>Starts a server, unless it runs or has left.</summary>
+    public Task StartAsync(int server)
+    {
+        if (Cluster.IsRunning(server) || _left.Contains(server))
+        {
+            return Task.CompletedTask;
+        }
+
+        _pausedUntil.Remove(server);
+        return Cluster.StartAsync(server);
+    }
+
+    public async Task RestartAsync(int server)
+    {
+        await CrashAsync(server);
+        await StartAsync(server);
+    }
+
+    public Task PauseAsync(int server, int milliseconds) =>
+        Cluster.IsRunning(server)
+            && _pausedUntil.TryAdd(server, _now + milliseconds) ? Cluster.PauseAsync(server) : Task.CompletedTask;
+
+    public void ResumeAll() => ResumeWhere(static _ => true);
+
+    // Servers that join later are on the other side.
+    public void Partition(int[] group)
+    {
+        foreach (int outside in Enumerable.Range(0, Cluster.Setup.Capacity).Except(group))
+        {
+            foreach (int inside in group)
+            {
+                Cluster.Block(inside, outside);
+                Cluster.Block(outside, inside);
+            }
+        }
+    }
+
+    public void Block(int from, int to)
+    {
+        if (from != to)
+        {
+            Cluster.Block(from, to);
+        }
+    }
+
+    public void SetLatency(int one, int other, int milliseconds)
+    {
+        if (one != other)
+        {
+            Cluster.SetLatency(one, other, milliseconds);
+        }
+    }
+
+    public async Task JoinAsync()
+    {
+        if (_left.Count > 0)
+        {
+            int former = _left.Min;
+            _left.Remove(former);
+            await StartAsync(former);
+        }
+        else if (Cluster.Count < Cluster.Setup.Capacity)
+        {
+            await Cluster.AddServerAsync();
+            Clients.Start(Cluster.Count - 1);
+        }
+    }
+
+    public Task LeaveAsync(int server) =>
+        RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseLimitMilliseconds));
+
+    /// <summary>Waits for the response to a removal, and stops the server for good if it is acknowledged.</summary>
+    public async Task RemoveAsync(int server, Task<ServerReply?> response)
+    {
+        _mayHaveLeft.Add(server);
+        if (await response is DoneReply)
+        {
+            _left.Add(server);
+            Cluster.NoteLeft(server);
+            await CrashAsync(server);
+        }
+    }
+
+    private async Task<ServerReply?> ResponseOfAsync(Action<Action<ServerReply>> send, int milliseconds)
+    {
+        ServerReply? response = null;
+        send(reply => Volatile.Write(ref response, reply));
+        await WaitUntilAsync(() => Volatile.Read(ref response) is not null, milliseconds);
+        return Volatile.Read(ref response);
+    }
+
+    private void ResumeWhere(Func<long, bool> isDue)
+    {
+        foreach (int server in _pausedUntil.Where(pause => isDue(pause.Value)).Select(static pause => pause.Key).Order())
+        {
+            _pausedUntil.Remove(server);
+            Cluster.Resume(server);
+        }
+    }
+}

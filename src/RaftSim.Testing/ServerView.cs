@@ -1,0 +1,47 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Testing;
+
+/// <summary>One server of a <see cref="ClusterView{TMachine}"/>. For a stopped server, it shows the last known state.</summary>
+public sealed class ServerView
+{
+    internal ServerView(ClusterDriver cluster, int number, AutopilotState? health)
+    {
+        NodeState state = cluster.StateOf(number);
+        ConfiguredServer[] configured = [.. state.Configuration.Servers];
+        (Number, IsRunning, Term) = (number, cluster.IsRunning(number), state.Term.Value);
+        IsHealthy = health?.Find(state.Id)?.Health.Healthy;
+        Voters = NumbersOf(Suffrage.Voter);
+        NonVoters = NumbersOf(Suffrage.NonVoter);
+
+        int[] NumbersOf(Suffrage suffrage) =>
+        [
+            .. Enumerable.Range(0, cluster.Count).Where(server =>
+                Array.Exists(configured, one => one.Suffrage == suffrage && one.Address == cluster.AddressOf(server))),
+        ];
+    }
+
+    /// <summary>The number by which steps name it.</summary>
+    public int Number { get; }
+
+    /// <summary>Whether its process runs or is paused.</summary>
+    public bool IsRunning { get; }
+
+    /// <summary>Its current term.</summary>
+    public ulong Term { get; }
+
+    /// <summary>Whether autopilot reports it as healthy; <see langword="null"/> if there is no report on it.</summary>
+    public bool? IsHealthy { get; }
+
+    /// <summary>The voters in the latest configuration in its log, by their numbers.</summary>
+    public IReadOnlyList<int> Voters { get; }
+
+    /// <summary>The non-voters in that configuration.</summary>
+    public IReadOnlyList<int> NonVoters { get; }
+
+    /// <inheritdoc/>
+    public override string ToString() =>
+        $"s{Number}: {(IsRunning ? "running" : "stopped")} in term {Term}, voters [{string.Join(", ", Voters)}], "
+        + $"non-voters [{string.Join(", ", NonVoters)}]";
+}

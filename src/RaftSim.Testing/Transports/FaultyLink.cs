@@ -1,0 +1,170 @@
+namespace RaftSim.Testing;
+
+/// <summary>
+/// One direction of the connection between two servers in a <see cref="FaultyNetwork"/>. Streams behave as on TCP: they lose
+/// nothing, and their data arrives late instead, even if the sender has died meanwhile. Thread-safe.
+/// </summary>
+public sealed class FaultyLink
+{
+    private const int DelayedMessagesMax = 4_096;
+
+    // TCP's minimum retransmission timeout on Linux.
+    private static readonly TimeSpan _retransmission = TimeSpan.FromMilliseconds(200);
+
+    private readonly Lock _gate = new();
+    private readonly Prng _random;
+    private readonly HashSet<Stream> _streams = [];
+    private volatile TaskCompletionSource? _unblocked;
+    private Task _delivering = Task.CompletedTask;
+    private int _delayedMessages;
+
+    internal FaultyLink(Prng random) => _random = random;
+
+    /// <summary>The time that is added to all messages and data. Not negative.</summary>
+    public TimeSpan Latency
+    {
+        get;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.Zero);
+            field = value;
+        }
+    }
+
+    /// <summary>The share of messages that are lost, and of a stream's segments that are retransmitted. 0 to 100.</summary>
+    public int LossPercent
+    {
+        get;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfNegative(value);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, 100);
+            field = value;
+        }
+    }
+
+    /// <summary>The bandwidth of each stream; 0 for no limit. <see cref="Heal"/> keeps it.</summary>
+    internal int BytesPerSecond { get; set; }
+
+    /// <summary>How many times the latency passes before a stream is open.</summary>
+    internal int HandshakeTrips { get; set; } = 1;
+
+    /// <summary>Whether new streams are refused.</summary>
+    internal bool IsRefusing { get; private set; }
+
+    /// <summary>The number of streams so far, which is also the number of the latest one.</summary>
+    internal int StreamCount { get; private set; }
+
+    /// <summary>Reorders the data of streams, until the link is healed.</summary>
+    internal IStreamInterceptor? Interceptor { get; set; }
+
+    /// <summary>Lets nothing arrive: messages are lost, and streams stall.</summary>
+    public void Block()
+    {
+        lock (_gate)
+        {
+            _unblocked ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+
+    /// <summary>Breaks the streams that were opened in this direction, and refuses new ones. Messages still arrive.</summary>
+    public void RefuseStreams()
+    {
+        Stream[] open;
+        lock (_gate)
+        {
+            (IsRefusing, open) = (true, [.. _streams]);
+        }
+
+        Array.ForEach(open, static stream => stream.Dispose());
+    }
+
+    /// <summary>Ends all faults of this link.</summary>
+    public void Heal()
+    {
+        lock (_gate)
+        {
+            (IsRefusing, Latency, LossPercent) = (false, TimeSpan.Zero, 0);
+            _unblocked?.SetResult();
+            _unblocked = null;
+            Interceptor?.Release();
+            Interceptor = null;
+        }
+    }
+
+    /// <summary>Loses a message, or delivers it now or after the latency. Returns false if it is refused.</summary>
+    internal bool Send(Func<bool> deliver)
+    {
+        lock (_gate)
+        {
+            if (_unblocked is not null || IsLost())
+            {
+                return true;
+            }
+
+            if (_delayedMessages == DelayedMessagesMax)
+            {
+                return false;
+            }
+
+            if (Latency > TimeSpan.Zero || _delayedMessages > 0)
+            {
+                _delayedMessages++;
+                _delivering = DeliverAsync(Task.WhenAll(_delivering, Task.Delay(Latency, TimeProvider.System)), deliver);
+                return true;
+            }
+        }
+
+        return deliver();
+    }
+
+    /// <summary>Registers a stream, so that it can be broken. Returns its number.</summary>
+    internal int Add(Stream stream)
+    {
+        lock (_gate)
+        {
+            _streams.Add(stream);
+            return ++StreamCount;
+        }
+    }
+
+    /// <summary>Forgets a stream that has ended.</summary>
+    internal void Remove(Stream stream)
+    {
+        lock (_gate)
+        {
+            _streams.Remove(stream);
+        }
+    }
+
+    /// <summary>Waits until data of a stream that is sent now would arrive.</summary>
+    /// <param name="bytes">The size of the data.</param>
+    /// <param name="hasWaited">Whether it was sent while earlier data was in transit, so that its latency has passed.</param>
+    internal async Task TransmitAsync(int bytes, bool hasWaited)
+    {
+        TimeSpan delay = hasWaited ? TimeSpan.Zero : Latency;
+        lock (_gate)
+        {
+            delay += IsLost() ? _retransmission : TimeSpan.Zero;
+            delay += BytesPerSecond > 0 ? TimeSpan.FromMilliseconds(1_000L * bytes / BytesPerSecond) : TimeSpan.Zero;
+        }
+
+        await Task.Delay(delay, TimeProvider.System);
+        while (_unblocked is { } unblocked)
+        {
+            await unblocked.Task;
+        }
+    }
+
+    private bool IsLost() => LossPercent > 0 && _random.Chance((ulong)LossPercent, 100);
+
+    private async Task DeliverAsync(Task due, Func<bool> deliver)
+    {
+        await due.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
+        _ = _unblocked is null && deliver();
+        lock (_gate)
+        {
+            _delayedMessages--;
+        }
+    }
+}

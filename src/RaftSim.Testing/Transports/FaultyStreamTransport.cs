@@ -1,0 +1,81 @@
+using RaftSim.Runtime;
+
+namespace RaftSim.Testing;
+
+/// <summary>Also relays the streams that a server opens, in both directions, through the links.</summary>
+internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
+{
+    private const int SegmentBytes = 16 << 10;
+
+    private readonly IStreamTransport _inner;
+
+    public FaultyStreamTransport(FaultyNetwork network, ServerAddress address, IStreamTransport inner)
+        : base(network, address, inner) => _inner = inner;
+
+    public void TakeStreams(Action<Stream>? opened) => _inner.TakeStreams(opened);
+
+    public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
+    {
+        (FaultyLink outbound, FaultyLink inbound) = (Network.Link(Address, address), Network.Link(address, Address));
+        if (outbound.IsRefusing)
+        {
+            throw new IOException($"{address} refuses connections");
+        }
+
+        for (int trip = 0; trip < outbound.HandshakeTrips; trip++)
+        {
+            await outbound.TransmitAsync(0, hasWaited: false).WaitAsync(cancellationToken);
+        }
+
+        Stream remote = await _inner.OpenStreamAsync(address, cancellationToken);
+        (LoopbackStream local, LoopbackStream relay) = LoopbackStream.Connect();
+        int number = outbound.Add(remote);
+        _ = RelayBothWaysAsync();
+        return local;
+
+        async Task RelayBothWaysAsync()
+        {
+            await Task.WhenAll(
+                RelayAsync(
+                    relay, remote, (bytes, hasWaited) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
+                    ? interceptor.Released
+                    : outbound.TransmitAsync(bytes, hasWaited)),
+                RelayAsync(remote, relay, (bytes, hasWaited) =>
+                {
+                    outbound.Interceptor?.Responded(number);
+                    return inbound.TransmitAsync(bytes, hasWaited);
+                }));
+            outbound.Remove(remote);
+        }
+    }
+
+    private static async Task RelayAsync(Stream source, Stream sink, Func<int, bool, Task> transmit)
+    {
+        byte[] buffer = new byte[SegmentBytes];
+        try
+        {
+            for (bool isFirst = true; ; isFirst = false)
+            {
+                ValueTask<int> read = source.ReadAsync(buffer);
+                bool hasWaited = read.IsCompleted && !isFirst;
+                int count = await read;
+                if (count == 0)
+                {
+                    return;
+                }
+
+                await transmit(count, hasWaited);
+                await sink.WriteAsync(buffer.AsMemory(0, count));
+                await sink.FlushAsync();
+            }
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException or OperationCanceledException)
+        {
+            // One end has closed the stream.
+        }
+        finally
+        {
+            await sink.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Net;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using RaftSim.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+/// <summary>The WebSocket transport together with a web server of its own.</summary>
+internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposable
+{
+    private static readonly string _secret = RandomNumberGenerator.GetHexString(32);
+
+    private readonly WebApplication _app;
+    private readonly IStreamTransport _transport;
+
+    public HostedWebSocketTransport(ServerAddress address, Action<Envelope> received)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
+        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
+            .AddRaftWebSockets(static options => options.Secret = _secret)
+            .Configure<RaftServerOptions>(options => (options.Address, options.Tcp) = (address, TestTransports.WithShortBackoff));
+        _app = builder.Build();
+        _app.MapRaftWebSockets();
+        RaftServerOptions server = _app.Services.GetRequiredService<IOptions<RaftServerOptions>>().Value;
+        Task.Run(() => _app.StartAsync()).GetAwaiter().GetResult();
+        _transport = (IStreamTransport)server.Transport!(received);
+    }
+
+    public bool TrySend(in Envelope envelope) => _transport.TrySend(envelope);
+
+    public void TakeStreams(Action<Stream>? opened) => _transport.TakeStreams(opened);
+
+    public Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default) =>
+        _transport.OpenStreamAsync(address, cancellationToken);
+
+    public async ValueTask DisposeAsync()
+    {
+        await TestTransports.DisposeAsync(_transport);
+        await _app.StopAsync(new CancellationToken(canceled: true));
+        await _app.DisposeAsync();
+    }
+
+    // The default lifetime would catch Ctrl+C for the whole test process.
+    private sealed class SignalFreeLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,132 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>The DotNext nodes for a schedule.</summary>
+internal sealed record DotNextSetup
+{
+    /// <summary>The guards that are off, as planted bugs.</summary>
+    public LogGuards Disabled { get; init; }
+
+    /// <summary>Whether the state machines keep their state on disk.</summary>
+    public bool IsOnDisk { get; init; }
+
+    /// <summary>Whether the schedule may change the membership. Then autopilot also prunes, and keeps zones.</summary>
+    public bool ChangesMembership { get; init; }
+
+    public FaultTest<IStateMachine> ToTest(FaultScheduleGenerator? schedules = null) =>
+        new(() => IsOnDisk ? new FileSum() : new SumMachine())
+        {
+            Target = new("DotNext nodes", setup => new InstrumentedCluster(setup with { Capacity = 6 }, this)),
+            Schedules = schedules ?? new(),
+        };
+}
+
+/// <summary>DotNext nodes with hooks into the engine: crashes lose what is not durable, and bugs can be planted.</summary>
+internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes)
+    : RealCluster(setup, TestTransports.Loopback, engine: null)
+{
+    private readonly ConcurrentDictionary<int, DotNextNode> _nodes = new();
+
+    // The servers that have led since their last start.
+    private readonly ConcurrentDictionary<LocalServer, bool> _led = new();
+
+    /// <summary>Called on a leader's thread before the next step of a change of members: with true after its commit.</summary>
+    public Action<int, bool>? MembersChanging { get; set; }
+
+    public override int WriteIntervalMilliseconds => 5;
+
+    public override ProposeRequest BackgroundCommand { get; } = SumMachine.Add(1);
+
+    public override async Task StartAsync()
+    {
+        await base.StartAsync();
+        Nodes.Subscribe((server, raised) => _ = raised.Code.Action == EventAction.Lead && _led.TryAdd(server, true));
+    }
+
+    public override async Task CrashAsync(int server)
+    {
+        await base.CrashAsync(server);
+        _led.TryRemove(Nodes.Servers[server], out _);
+        if (_nodes.TryRemove(server, out DotNextNode? node))
+        {
+            LoseRest(
+                Path.Combine(Nodes.Servers[server].Options.DataFolder!, "dotnext", "log", "checkpoint"), node.Log.DurableIndex);
+        }
+    }
+
+    public override async Task CheckConvergedAsync(ScheduleRun run)
+    {
+        await run.RequireAsync("DotNext's members did not become the voters", () => Task.FromResult(run.Members.All(HasVoters)));
+
+        // A follower only forwards, so each earlier leader also has to serve as the leader.
+        foreach (int server in run.Members.Where(server => !nodes.ChangesMembership && _led.ContainsKey(Nodes.Servers[server])))
+        {
+            TransferLeadershipRequest transfer = new(StateOf(server).Id.Value, null);
+            await run.RequireAsync($"s{server} did not lead again", async () =>
+                await run.RequestAsync(server, transfer, ScheduleRun.ResponseLimitMilliseconds) is TransferLeadershipReply
+                && await run.ServesAsync(server));
+        }
+    }
+
+    protected override void Configure(RaftServerOptions options, int server)
+    {
+        base.Configure(options, server);
+        options.SystemTime = RunningTime.Clock;
+        options.ElectionTimeout = Duration.Milliseconds(Setup.Schedule.Servers <= 3 && !nodes.ChangesMembership ? 200 : 400);
+        options.InitialAutopilot = options.InitialAutopilot with
+        {
+            CleanupDeadServers = nodes.ChangesMembership, EnableRedundancyZones = nodes.ChangesMembership,
+        };
+        options.Engine = new DotNextEngine { NodeOpened = node => Instrument(server, node) };
+    }
+
+    // Entries that are not known to be on disk may be lost. The checkpoint has a version, the commit index and the last index.
+    private static void LoseRest(string file, long durable)
+    {
+        byte[] checkpoint = File.ReadAllBytes(file);
+        if (checkpoint.Length == 0)
+        {
+            return;
+        }
+
+        Assert.Equal(20, checkpoint.Length);
+        Assert.Equal(1, BinaryPrimitives.ReadInt32LittleEndian(checkpoint));
+        for (int at = 4; at < checkpoint.Length; at += sizeof(long))
+        {
+            Span<byte> end = checkpoint.AsSpan(at, sizeof(long));
+            BinaryPrimitives.WriteInt64LittleEndian(end, Math.Min(durable, BinaryPrimitives.ReadInt64LittleEndian(end)));
+        }
+
+        File.WriteAllBytes(file, checkpoint);
+    }
+
+    private bool HasVoters(int server) => _nodes.GetValueOrDefault(server)?.Members.List.HasExactly(
+    [
+        .. StateOf(server).Configuration.Servers.ToArray().Where(static one => one.Suffrage == Suffrage.Voter)
+            .Select(static one => one.Address.Value),
+    ]) is true;
+
+    private void Instrument(int server, DotNextNode node)
+    {
+        node.Log.Disabled = nodes.Disabled;
+        _nodes[server] = node;
+        node.MembersAppended = () => MembersChanging?.Invoke(server, false);
+        node.Members.ConfigurationChanged += (_, _) =>
+        {
+            if (node.Members.Version > MemberFile.First && node.LeadsIn(node.Term))
+            {
+                MembersChanging?.Invoke(server, true);
+            }
+
+            return ValueTask.CompletedTask;
+        };
+    }
+}

@@ -1,0 +1,35 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>A <see cref="FaultyNetwork"/> for the servers of a <see cref="LocalCluster"/>, by their positions from 0.</summary>
+internal sealed class NumberedNetwork
+{
+    private readonly LoopbackHub _hub = new() { EncodesMessages = true };
+    private readonly FaultyNetwork _network = new();
+
+    /// <summary>Called on the sender's thread with its number, after it has sent a message.</summary>
+    public Action<int, Envelope> Sent
+    {
+        set => _network.Sent = (sender, envelope) => value(NumberOf(sender.Value), envelope);
+    }
+
+    public FaultyLink this[int from, int to] => _network.Link(AddressOf(from), AddressOf(to));
+
+    public static ServerAddress AddressOf(int server) => new($"s{server + 1}:1");
+
+    public void Isolate(int server) => _network.Partition(AddressOf(server));
+
+    public void Heal() => _network.Heal();
+
+    /// <summary>Connects the server with these options.</summary>
+    public void Attach(RaftServerOptions options)
+    {
+        ServerAddress address = options.Address = AddressOf(NumberOf(options.Name));
+        options.Transport = received => _network.Wrap(address, _hub.Connect(address, received));
+    }
+
+    private static int NumberOf(string name) => name[1] - '1';
+}

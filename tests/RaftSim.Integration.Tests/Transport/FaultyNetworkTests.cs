@@ -1,0 +1,91 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+/// <summary>Tests the faults of the decorator, and that it conforms while there are none.</summary>
+public sealed class FaultyNetworkTests : StreamTransportConformance
+{
+    private readonly FaultyNetwork _network = new(seed: 1);
+
+    [Fact]
+    public async Task Partitions_add_up_and_apply_to_later_servers()
+    {
+        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        _network.Partition(a.Address);
+        _network.Partition(b.Address);
+        TransportEndpoint c = await Harness.StartAsync();
+
+        Assert.True(a.Send(c, Lane.Control, Ping(1)) && b.Send(c, Lane.Control, Ping(2)));
+        _network.Heal();
+        a.Send(c, Lane.Control, Ping(3));
+
+        Assert.Equal(3UL, Assert.Single(await RoundsUntilAsync(c, 3)));
+    }
+
+    [Fact]
+    public async Task A_block_stops_one_direction_and_stalls_its_streams()
+    {
+        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        TaskCompletionSource<Stream> accepted = new();
+        ((IStreamTransport)b.Transport!).TakeStreams(accepted.SetResult);
+        await using Stream near = await ((IStreamTransport)a.Transport!).OpenStreamAsync(b.Address);
+        await using Stream far = await accepted.Task;
+        _network.Link(a.Address, b.Address).Block();
+
+        await near.WriteAsync(new byte[] { 1 });
+        Task stalled = far.ReadExactlyAsync(new byte[1]).AsTask();
+        await far.WriteAsync(new byte[] { 2 });
+        await near.ReadExactlyAsync(new byte[1]);
+
+        Assert.False(stalled.IsCompleted);
+        _network.Heal();
+        await stalled.WaitAsync(TransportHarness.Limit);
+    }
+
+    [Fact]
+    public async Task Loss_drops_its_share_and_latency_keeps_the_order()
+    {
+        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        FaultyLink link = _network.Link(a.Address, b.Address);
+        (link.LossPercent, link.Latency) = (30, TimeSpan.FromMilliseconds(50));
+
+        Assert.All(Enumerable.Range(0, 1_000), round => Assert.True(a.Send(b, Lane.Control, Ping((ulong)round))));
+        link.Heal();
+        a.Send(b, Lane.Control, Ping(1_000));
+
+        ulong[] rounds = await RoundsUntilAsync(b, 1_000);
+        Assert.InRange(rounds.Length, 650, 750);
+        Assert.Equal(rounds.Order(), rounds);
+    }
+
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
+        _network.Wrap(address, TestTransports.Loopback(address, received));
+
+    private async Task<ulong[]> RoundsUntilAsync(TransportEndpoint receiver, ulong last)
+    {
+        Assert.True(await RunUntilAsync(() => Rounds(receiver).Contains(last)));
+        return Rounds(receiver);
+    }
+}
+
+/// <summary>The contract allows a transport to accept a message, and drop it.</summary>
+public sealed class DroppingTransportTests : TransportConformance
+{
+    private readonly LoopbackHub _hub = new() { QueueMessagesMax = 600 };
+
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
+        new DroppingTransport(_hub.Connect(address, received));
+
+    private sealed class DroppingTransport(LoopbackTransport inner) : ITransport, IAsyncDisposable
+    {
+        public bool TrySend(in Envelope envelope)
+        {
+            _ = inner.TrySend(envelope);
+            return true;
+        }
+
+        public ValueTask DisposeAsync() => inner.DisposeAsync();
+    }
+}

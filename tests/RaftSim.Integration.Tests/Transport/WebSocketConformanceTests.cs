@@ -1,0 +1,10 @@
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+public sealed class WebSocketConformanceTests : StreamTransportConformance
+{
+    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
+        TestTransports.WebSockets(address, received);
+}
