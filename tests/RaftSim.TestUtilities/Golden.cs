@@ -36,7 +36,8 @@ internal static class Golden
         [
             .. Directory.EnumerateFiles(root, pattern, SearchOption.AllDirectories)
                 .Select(path => Path.GetRelativePath(root, path).Replace('\\', '/'))
-                .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj" or "node_modules"))
+                .Where(static path => !path.Split('/')
+                    .Any(static part => part is "bin" or "obj" or "node_modules" or "BenchmarkDotNet.Artifacts"))
                 .Order(StringComparer.Ordinal),
         ];
     }
