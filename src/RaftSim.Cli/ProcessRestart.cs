@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Runtime.InteropServices;
-using RaftSim.Cli.Commands;
+using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli;
 

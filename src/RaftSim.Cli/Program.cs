@@ -1,4 +1,6 @@
 using RaftSim.Cli;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Processes;
 
 // This comes first, because everything before a restart is done twice.
 if (args is ["what-if", ..])

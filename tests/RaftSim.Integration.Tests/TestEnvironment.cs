@@ -3,7 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
-using RaftSim.Cli;
+using RaftSim.Cli.Processes;
 
 namespace RaftSim.Integration.Tests;
 

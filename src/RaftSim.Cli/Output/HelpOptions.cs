@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Cli.Api;
 using RaftSim.Cli.Commands;
 
 namespace RaftSim.Cli.Output;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using RaftSim.Cli.Commands;
+using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli.Output;
 

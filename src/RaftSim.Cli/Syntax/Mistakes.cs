@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Fastenshtein;
-using RaftSim.Cli.Commands;
+using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Syntax;

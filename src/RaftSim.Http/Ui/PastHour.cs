@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using RaftSim.Http.Nomad;
+using RaftSim.Http.Bodies;
 
 namespace RaftSim.Http.Ui;
 

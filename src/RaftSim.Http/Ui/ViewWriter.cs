@@ -1,6 +1,6 @@
 using System.Globalization;
 using RaftSim.Autopilot;
-using RaftSim.Http.Nomad;
+using RaftSim.Http.Bodies;
 using RaftSim.Raft;
 using RaftSim.Server;
 

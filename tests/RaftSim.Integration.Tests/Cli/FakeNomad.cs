@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using RaftSim.Cli.Commands;
-using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Api;
 
 namespace RaftSim.Integration.Tests.Cli;
 

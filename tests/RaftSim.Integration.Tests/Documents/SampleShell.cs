@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using RaftSim.Cli.Commands;
+using RaftSim.Cli.Processes;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
 using RaftSim.Http.Go;
-using RaftSim.Http.Nomad;
+using RaftSim.Http.Bodies;
 
 namespace RaftSim.Integration.Tests.Http;
 

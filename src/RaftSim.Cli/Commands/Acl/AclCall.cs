@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using RaftSim.Cli.Api;
 
 namespace RaftSim.Cli.Commands.Acl;
 

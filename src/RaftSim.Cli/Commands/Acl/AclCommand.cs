@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Cli.Api;
 
 namespace RaftSim.Cli.Commands.Acl;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using RaftSim.Cli.Api;
 
 namespace RaftSim.Cli.Commands.Acl;
 

@@ -1,3 +1,4 @@
+using RaftSim.Cli.Processes;
 using static RaftSim.Cli.Commands.Status.StatusServer;
 
 namespace RaftSim.Cli.Commands.Status;

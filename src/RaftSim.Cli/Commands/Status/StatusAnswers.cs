@@ -1,3 +1,4 @@
+using RaftSim.Cli.Api;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Status;

@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
 using RaftSim.Client;
 using RaftSim.Server;
 

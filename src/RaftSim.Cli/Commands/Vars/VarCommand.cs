@@ -1,6 +1,7 @@
 using System.CommandLine;
+using RaftSim.Cli.Api;
 using RaftSim.Client;
-using static RaftSim.Cli.Commands.ApiOptions;
+using static RaftSim.Cli.Api.ApiOptions;
 using static RaftSim.Cli.Commands.Vars.VarOptions;
 
 namespace RaftSim.Cli.Commands.Vars;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftSim.Cli.Processes;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;

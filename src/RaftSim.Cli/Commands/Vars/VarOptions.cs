@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftSim.Cli.Api;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;

@@ -1,4 +1,5 @@
 using RaftSim.Cli.Output;
+using RaftSim.Cli.Processes;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;

@@ -1,3 +1,4 @@
+using RaftSim.Cli.Advisor;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Processes;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.WhatIf;

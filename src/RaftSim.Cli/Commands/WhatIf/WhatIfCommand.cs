@@ -1,4 +1,6 @@
 using System.CommandLine;
+using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftSim.Cli.Advisor;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 

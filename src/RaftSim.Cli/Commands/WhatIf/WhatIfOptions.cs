@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Commands.WhatIf;

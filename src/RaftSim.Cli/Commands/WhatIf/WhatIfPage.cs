@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
+using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Output;
+using RaftSim.Cli.Processes;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 

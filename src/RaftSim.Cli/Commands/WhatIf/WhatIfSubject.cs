@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Syntax;
 using RaftSim.Server;
 using RaftSim.Simulation;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
+using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Evaluation;
 using RaftSim.Cli.Commands.WhatIf;

@@ -209,7 +209,7 @@ public sealed class MetricsTests
         string[] made = [.. gauge.Instruments
             .Select(static one => $"{one.Name} {one.Description} ({KindOf(one)}, {one.Unit})\n")
             .Distinct().Order(StringComparer.Ordinal)];
-        Golden.Check("src/RaftSim.Cli/Help/metrics.txt", string.Concat(made));
+        Golden.Check("src/RaftSim.Cli/Commands/Help/metrics.txt", string.Concat(made));
 
         static string KindOf(Instrument instrument)
         {

@@ -14,7 +14,7 @@ public sealed class HelpListTests
         string[] comments = Golden.Read($"src/RaftSim.Simulation/{file}").Split("<summary>")[2..];
 
         Assert.Equal(Enum.GetNames(type).Length, comments.Length);
-        Golden.Check($"src/RaftSim.Cli/Help/{list}.txt", string.Concat(Enum.GetNames(type).Zip(comments, Line)));
+        Golden.Check($"src/RaftSim.Cli/Commands/Help/{list}.txt", string.Concat(Enum.GetNames(type).Zip(comments, Line)));
 
         static string Line(string name, string comment)
         {

@@ -1,3 +1,4 @@
+using RaftSim.Cli.Campaigns;
 using RaftSim.Cli.Commands;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Timing;

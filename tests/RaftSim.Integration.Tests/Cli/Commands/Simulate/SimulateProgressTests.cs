@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using RaftSim.Cli;
+using RaftSim.Cli.Campaigns;
 using RaftSim.Cli.Commands;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Simulation;

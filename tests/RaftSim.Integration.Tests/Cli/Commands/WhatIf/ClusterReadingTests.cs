@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Cli;
-using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Cli.Advisor;
 using RaftSim.DotNext;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftSim.Cli;
+using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Commands.WhatIf;
 
 namespace RaftSim.Integration.Tests.Cli;

@@ -1,0 +1,37 @@
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>What helps when a cluster is lost or an expectation fails.</summary>
+/// <param name="Working">Each remedy that works in all runs, as a sentence, with its cost and outcome.</param>
+/// <param name="Tried">The kinds of remedies that were run.</param>
+/// <param name="LastResort">What remains if none works.</param>
+/// <param name="IsPartial">Whether the search was interrupted.</param>
+internal sealed record Advice(
+    IReadOnlyList<(string Text, string Cost, WhatIfOutcome Outcome)> Working, IReadOnlyList<string> Tried, string LastResort,
+    bool IsPartial)
+{
+    /// <summary>The sentences after the remedies that work.</summary>
+    public IReadOnlyList<string> Notes => this switch
+    {
+        { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
+        { Working.Count: 0, Tried.Count: 0 } => ["None of the usual remedies applies to this question.", LastResort],
+        { Working.Count: 0 } =>
+            [$"None of these works with a margin, alone or in pairs: {StoryText.Join([.. Tried])}.", LastResort],
+        _ => [$"Each also holds if servers take up to {Adversity.StartMax} to start, and steps come somewhat early or late."],
+    };
+
+    /// <summary>Returns what an operator can do if no remedy works.</summary>
+    public static string LastResortFor(WhatIfOutcome failed) => failed switch
+    {
+        _ when failed.Answer.FromBest.Any(static story => story.LosesData) =>
+            "Data that no majority keeps can only be restored from a snapshot: save one regularly, on another machine.",
+        { Survives: true } => "The cluster survives, but to meet the expectation the failure itself must be shorter or smaller.",
+        { Question.Product: Product.RaftSim } =>
+            "Writes resume when a majority of the voters is back with its data. If that cannot happen, use 'raftsim storage "
+                + "recover': see \"A majority is lost for good\" in docs/OPERATIONS.md.",
+        _ => "Writes resume when a majority of the voters is back with its data. If that cannot happen, restart the remaining "
+            + "servers with a raft/peers.json that lists only them, as Nomad's guide to outage recovery describes.",
+    };
+}

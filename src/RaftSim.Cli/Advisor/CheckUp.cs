@@ -1,0 +1,122 @@
+using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>The answers to the usual questions about one cluster.</summary>
+/// <param name="Cluster">The question in which nothing happens.</param>
+/// <param name="Tolerance">The failure tolerance that the cluster reports when the questions begin.</param>
+/// <param name="Checks">The questions, in the order of the table.</param>
+/// <param name="IsPartial">Whether it was interrupted.</param>
+internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyList<Check> Checks, bool IsPartial)
+{
+    /// <summary>The titles of the table's columns.</summary>
+    public static string[] Titles => ["Question", "Result", "Verdict", "Writes stop"];
+
+    /// <summary>The runbook; empty if it was not searched for.</summary>
+    public IReadOnlyList<RunbookWait> Waits { get; init; } = [];
+
+    /// <summary>Lines about settings that buy nothing, or are dangerous.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>What follows the table, under headings.</summary>
+    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists => new (string, IReadOnlyList<string>)[]
+    {
+        ("Uncertain", [.. Checks.Where(static one => one.Outcome?.Caveat is not null)
+            .Select(static one => $"{one.Title}: {one.Outcome!.Caveat}")]),
+        ("Warnings", Warnings),
+        ($"Runbook; the estimates are for servers that start within {Adversity.StartMax}",
+            [.. Waits.Select(static wait => wait.Text)]),
+    }.Where(static list => list.Item2.Count > 0);
+
+    /// <summary>How the table's rolling plans have run.</summary>
+    public static string Pace => "The rolling plans let autopilot finish each step, as the runbook does.";
+
+    /// <summary>The number of runs of each question.</summary>
+    public int Runs => SeedList.Of(Cluster.Arguments).Length;
+
+    /// <summary>The questions that the cluster should have passed, and did not.</summary>
+    public IReadOnlyList<Check> Failures => [.. Checks.Where(static check => check.Result is Check.Failed)];
+
+    /// <summary>Whether all questions were run, and none has failed.</summary>
+    public bool Passes => !IsPartial && Failures.Count == 0;
+
+    /// <summary>What was checked, in a line.</summary>
+    public string Title => $"Check-up of {Cluster.Founders} {Cluster.Product.Title()} "
+        + $"{(Cluster.Founders == 1 ? "server" : "servers")} with a failure tolerance of {Tolerance}, "
+        + $"{(Runs == 1 ? "1 run" : $"{Runs} runs")} for each question";
+
+    /// <summary>The line that says what the file and the options describe or change; none if there are neither.</summary>
+    public IEnumerable<string> Changes => Cluster.Title.Length > 0 ? [$"With: {Cluster.Title}"] : [];
+
+    /// <summary>The result in a line.</summary>
+    public string Verdict => (IsPartial ? "Partial check-up: it was interrupted. " : "") + (Failures.Count, IsPartial) switch
+    {
+        (0, false) when Checks.Any(static check => check.Outcome is { IsUncertain: true }) =>
+            "The cluster passes only if all its servers are up. Its health report does not show that: ask again.",
+        (0, false) => "The cluster passes: it survives everything that it should.",
+        (0, true) => "No question has failed so far.",
+        _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} questions.",
+    };
+
+    /// <summary>Runs the questions, the remedies for those that fail, and the search for a runbook.</summary>
+    public static CheckUp Run(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
+    {
+        ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
+        if (runs.Run(_ => cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
+        {
+            throw new UsageException("interrupted before the first question");
+        }
+
+        int tolerance = Math.Min(idle.Lines[^1].FailureTolerance, idle.After.Tolerance);
+        Check[] checks = [.. Plan(cluster, tolerance, idle.Voters.Count)];
+
+        // Every question is parsed before the first one runs, so that an error comes at once.
+        AskedQuestion?[] questions = Array.ConvertAll(checks, check => check.Arguments is { } asked ? subject.Ask(asked) : null);
+        checks = [.. checks.Zip(questions, (check, question) =>
+            question is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, question, runs, check.Title) })];
+        checks = Array.ConvertAll(checks, check =>
+            check.Result is Check.Failed ? check with { Outcome = check.Outcome!.Advised(subject, runs) } : check);
+        RunbookWait[] waits = cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runs).Search();
+        return new(cluster, tolerance, checks, runs.IsInterrupted)
+        {
+            Waits = waits,
+            Warnings = [.. SettingWarnings.Of(cluster, idle.Voters.Count)],
+        };
+    }
+
+    private static IEnumerable<Check> Plan(AskedQuestion cluster, int tolerance, int voters)
+    {
+        WhatIfArguments plain = cluster.Arguments;
+        yield return Kill("leader", "The leader dies", ScenarioWho.Leader);
+        yield return tolerance == 0
+            ? new("tolerance", "As many as the tolerance die") { Reason = "the tolerance is 0" }
+            : Kill("tolerance", $"{VotersDie(tolerance)}, as many as the tolerance", $"any {tolerance} voters");
+        yield return Kill("one-more", $"{VotersDie(tolerance + 1)}, one more than the tolerance", $"any {tolerance + 1} voters")
+            with { MayBeLost = true };
+
+        foreach (Check check in cluster.Zones.Select(zone => Kill("zone", $"Zone {zone} is lost", zone))
+            .DefaultIfEmpty(new("zone", "A zone is lost") { Reason = "no server has a zone" }))
+        {
+            yield return check;
+        }
+
+        yield return Roll("rolling-reboot", "Rolling reboot", RollingPlan.Reboot);
+        yield return Roll("replace-all", "Replace all servers", RollingPlan.Replace);
+        yield return voters < 2
+            ? new("partition", "A partition") { Reason = "there is only one voter" }
+            : new("partition", $"A partition cuts off {voters / 2} of {voters} voters")
+            {
+                Arguments = plain.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
+                MayBeLost = voters / 2 > tolerance,
+            };
+
+        Check Roll(string name, string title, string how) =>
+            new(name, title) { Arguments = plain.With(WhatIfOptions.Rolling, how) };
+
+        Check Kill(string name, string title, string who) => new(name, title) { Arguments = plain.With(WhatIfOptions.Kill, who) };
+
+        static string VotersDie(int count) => count == 1 ? "1 voter dies" : $"{count} voters die";
+    }
+}

@@ -1,0 +1,120 @@
+using RaftSim.Cli.Api;
+using RaftSim.Client;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>What one server answers to the reads that describe its cluster.</summary>
+internal sealed record ClusterAnswers
+{
+    private const string Failure = "Error reading the cluster: ";
+
+    // Together 10 s: Nomad's new leader needs 3 to 4 s.
+    private const int AttemptsMax = 20;
+
+    private static readonly TimeSpan _emptyReportPause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The servers of the Raft configuration; if the token may not read that, those of the health report.</summary>
+    public required IReadOnlyList<RaftPeer> Servers { get; init; }
+
+    /// <summary>The servers that the membership knows, in all regions.</summary>
+    public required IReadOnlyList<ClusterMember> Members { get; init; }
+
+    /// <summary>The autopilot settings.</summary>
+    public required JsonFields Settings { get; init; }
+
+    /// <summary>The health report, if there is one.</summary>
+    public ClusterHealth? Health { get; init; }
+
+    /// <summary>What several health reports have shown.</summary>
+    public required SignsOfLife Signs { get; init; }
+
+    /// <summary>The time of the health report, by the clock of the asked server.</summary>
+    public DateTimeOffset? Date { get; init; }
+
+    /// <summary>The asked server's description of itself, which may be missing.</summary>
+    public required JsonFields Self { get; init; }
+
+    /// <summary>The status of the answer to that read.</summary>
+    public int SelfStatus { get; init; }
+
+    /// <summary>Whether no leader answered, so that the asked server reported what it last knew.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>Sends the reads. A cluster without a leader can be read, too.</summary>
+    public static async Task<ClusterAnswers> AskAsync(OperatorClient client, CancellationToken cancellation)
+    {
+        await client.ChooseServerAsync(cancellation);
+        (ApiReply raft, ApiReply? report, SignsOfLife signs) = await ObserveAsync(client, cancellation);
+        bool isStale = raft.Status is 500;
+        string query = isStale ? "?stale" : "";
+        ClusterHealth? health = report?.TryRead(ClusterHealth.Read);
+        raft = isStale ? await PeekAsync(RaftConfiguration.Path + query) : raft;
+        ApiReply self = await PeekAsync("/v1/agent/self");
+        return new()
+        {
+            Servers = raft.Status is 403 && health?.Servers is [_, ..] judged
+                ? [.. judged.Select(static one => one.Peer)]
+                : RaftConfiguration.Read(Require(raft)).Servers,
+            Members = MemberList.Read(Require(await PeekAsync(MemberList.Path))).Members,
+            Settings = JsonFields.Whole(Require(await PeekAsync(AutopilotConfiguration.Path + query))),
+            Health = health,
+            Signs = signs,
+            Date = report?.Headers?.Date,
+            Self = self.TryRead(JsonFields.Whole) ?? JsonFields.None,
+            SelfStatus = self.Status,
+            IsStale = isStale,
+        };
+
+        Task<ApiReply> PeekAsync(string path) => client.PeekAsync(path, Failure, cancellation);
+
+        JsonFields Require(ApiReply reply)
+        {
+            string token = isStale ? "a management token, as there is no leader" : "a token that reads operator and node";
+            return reply.IsAnswer
+                ? JsonFields.Parse(reply.Body)
+                : throw UsageException.Whole(
+                    Failure + reply.Problem + (reply.Status is 403 ? $"; --token must give {token}" : ""));
+        }
+    }
+
+    // A new leader's report is empty for its first seconds, and signs of life count only under one leader.
+    private static async Task<(ApiReply Raft, ApiReply? Report, SignsOfLife Signs)> ObserveAsync(
+        OperatorClient client, CancellationToken cancellation)
+    {
+        ApiReply raft = await PeekAsync(RaftConfiguration.Path);
+        for (int attempt = 0; raft.Status is not 500; attempt++)
+        {
+            ClusterHealth? first = await HealthAfterAsync(attempt == 0 ? TimeSpan.Zero : _emptyReportPause);
+            if (first is not { Servers.Count: 0 })
+            {
+                SignsOfLife signs = await SignsOfLife.AwaitAsync(HealthAfterAsync);
+                raft = await PeekAsync(RaftConfiguration.Path);
+                ApiReply? report = raft.Status is 500 ? null : await PeekAsync(ClusterHealth.Path);
+                if (report is null
+                    || string.Equals(LeaderOf(report.TryRead(ClusterHealth.Read)), LeaderOf(first), StringComparison.Ordinal))
+                {
+                    return (raft, report, report is null ? SignsOfLife.None : signs);
+                }
+            }
+
+            if (attempt == AttemptsMax)
+            {
+                throw new UsageException($"{client.Address}: the leader is new and has not checked the servers yet, so it is not "
+                    + "known which are down; ask again in a few seconds");
+            }
+        }
+
+        return (raft, null, SignsOfLife.None);
+
+        Task<ApiReply> PeekAsync(string path) => client.PeekAsync(path, Failure, cancellation);
+
+        async Task<ClusterHealth?> HealthAfterAsync(TimeSpan pause)
+        {
+            await Task.Delay(pause, client.Servers.Options.Time, cancellation);
+            return (await PeekAsync(ClusterHealth.Path)).TryRead(ClusterHealth.Read);
+        }
+
+        static string? LeaderOf(ClusterHealth? health) =>
+            health is null ? null : health.Servers.FirstOrDefault(static one => one.Peer.IsLeader)?.Peer.Id ?? "";
+    }
+}

@@ -1,0 +1,92 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>Says what a running cluster reported.</summary>
+internal static class ClusterFindings
+{
+    /// <summary>Returns one line for each topic on which there is something to say.</summary>
+    public static IEnumerable<string> Of(ClusterReport report) =>
+        new[] { Servers(report), NonVoters(report), Trouble(report), Traits(report), Settings(report) }
+            .Select(static sentences => string.Join(' ', sentences.Where(static sentence => sentence.Length > 0)))
+            .Where(static line => line.Length > 0);
+
+    /// <summary>Returns the names of some servers and the words for one or for several of them; empty for no servers.</summary>
+    public static string About(IEnumerable<ReportedServer> servers, string one, string several) =>
+        About(servers.Select(static server => server.Name), one, several);
+
+    /// <inheritdoc cref="About(IEnumerable{ReportedServer}, string, string)"/>
+    public static string About(IEnumerable<string> names, string one, string several) =>
+        names.ToArray() is { Length: > 0 } all ? $"{StoryText.Join(all)} {(all.Length == 1 ? one : several)}" : "";
+
+    private static IEnumerable<string> Servers(ClusterReport report)
+    {
+        bool isOneVersion = Groups(report, static server => server.Version).Count() == 1;
+        string version = isOneVersion ? $" {report.UsualVersion}" : "";
+        string kind = report switch
+        {
+            { Product: Product.Nomad } => ", community edition",
+            { Engine.Length: > 0 } => $", engine {report.Engine}",
+            _ => "",
+        };
+        string servers = report.Servers.Count == 1 ? "server" : "servers";
+        yield return string.Create(
+            CultureInfo.InvariantCulture, $"{report.Product.Title()}{version}{kind}, {report.Servers.Count} {servers}.");
+        yield return report.Leader is { } leader ? $"{leader.Name} leads." : "There is no leader.";
+        yield return About(report.Servers.Where(static server => server.IsVoter), "votes.", "vote.");
+    }
+
+    private static IEnumerable<string> NonVoters(ClusterReport report) => report.Servers
+        .Where(server => !server.IsVoter && !report.IsReplica(server))
+        .GroupBy(static server => server.HealthyFor is { } time ? $" been healthy for {time}." : "", StringComparer.Ordinal)
+        .Select(static group => group.Key.Length == 0
+            ? About(group, "has no vote.", "have no vote.")
+            : About(group, "has no vote, and has", "have no vote, and have") + group.Key)
+        .Append(About(report.Servers.Where(report.IsReplica), "is a read replica.", "are read replicas."));
+
+    private static IEnumerable<string> Trouble(ClusterReport report)
+    {
+        ReportedServer[] gone = [.. report.Servers.Where(static server => server.IsGone)];
+        yield return About(gone.Where(static server => server.Status is "failed" or "alive"), "has failed.", "have failed.");
+        yield return About(
+            gone.Where(static server => server.Status is not ("failed" or "alive")),
+            "has left or is unknown, but is still in the Raft configuration.",
+            "have left or are unknown, but are still in the Raft configuration.");
+        yield return About(
+            report.Servers.Where(static server => server.IsUnhealthy && !server.IsGone), "is unhealthy.", "are unhealthy.");
+        yield return About(
+            report.Outsiders.Where(static member => member.Status is not "alive").Select(ReportedServer.NameOf),
+            "is no longer a member.",
+            "are no longer members.");
+    }
+
+    private static IEnumerable<string> Traits(ClusterReport report)
+    {
+        yield return List("Versions", static server => server.Version, 2);
+        yield return List("Upgrade versions", static server => server.UpgradeVersion, 1);
+        yield return List("Zones", static server => server.Zone, 1);
+
+        string List(string title, Func<ReportedServer, string> trait, int least) =>
+            Groups(report, trait).ToArray() is var groups && groups.Length >= least
+                ? $"{title}: {string.Join(", ", groups)}."
+                : "";
+    }
+
+    private static IEnumerable<string> Groups(ClusterReport report, Func<ReportedServer, string> trait) => report.Servers
+        .GroupBy(trait, static server => server.Name, StringComparer.Ordinal).Where(static group => group.Key.Length > 0)
+        .Select(static group => $"{group.Key} ({string.Join(", ", group)})");
+
+    private static IEnumerable<string> Settings(ClusterReport report)
+    {
+        string[] changed =
+        [
+            .. ScenarioSettings.Write(report.Autopilot).Split(' ')
+                .Except(ScenarioSettings.Write(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
+        ];
+        yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {StoryText.Join(changed)}.";
+        yield return report.Timing.Length > 0 ? $"{report.Asked!.Name} has {StoryText.Join(report.Timing.Split(' '))}." : "";
+    }
+}

@@ -1,0 +1,177 @@
+using System.Globalization;
+using System.Net;
+using RaftSim.Autopilot;
+using RaftSim.Cli.Commands;
+using RaftSim.Client;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>What the answers of a running cluster mean: its product, its servers and its settings.</summary>
+internal sealed class ClusterReport
+{
+    private static readonly string[] _timesOfRaftSim =
+        ["ElectionTimeout", "HeartbeatInterval", "FailureTimeout", "AutopilotStateInterval", "AutopilotReconcileInterval"];
+
+    /// <summary>Reads the answers. Throws <see cref="FormatException"/> if they describe no cluster.</summary>
+    public ClusterReport(ClusterAnswers answers)
+    {
+        Answers = answers;
+        Servers = WithUsableNames(answers.Servers.Select(server => new ReportedServer(server, answers)));
+        Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
+        string ownId = answers.Self["member"]["Tags"]["id"].Text;
+        Asked = Servers.FirstOrDefault(server => server.Id.Equals(ownId, StringComparison.Ordinal));
+        UsualVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
+            .CountBy(static version => version, StringComparer.Ordinal).DefaultIfEmpty(new("", 0))
+            .MaxBy(static count => count.Value).Key;
+
+        // Only the leader runs autopilot, so its edition decides.
+        bool isEnterprise = Leader?.IsEnterprise ?? Servers.All(static server => server.IsEnterprise || server.Version is "");
+        bool isNomad = !OwnConfig["RaftSim"].Exists && (OwnConfig["Server"].Exists || Servers.Any(IsOfNomad));
+        Product edition = isEnterprise ? Product.NomadEnterprise : Product.Nomad;
+        Product = isNomad ? edition : Product.RaftSim;
+        Timing = string.Join(' ', ReadTiming());
+        Autopilot = ReadAutopilot(answers.Settings);
+    }
+
+    /// <summary>The answers.</summary>
+    public ClusterAnswers Answers { get; }
+
+    /// <summary>The product that the leader runs.</summary>
+    public Product Product { get; }
+
+    /// <summary>The servers of the Raft configuration, in the order of their names.</summary>
+    public IReadOnlyList<ReportedServer> Servers { get; }
+
+    /// <summary>The leader; null if no server leads.</summary>
+    public ReportedServer? Leader { get; }
+
+    /// <summary>The server that answered; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>
+    public ReportedServer? Asked { get; }
+
+    /// <summary>The version of most servers; empty if none reports one.</summary>
+    public string UsualVersion { get; }
+
+    /// <summary>The timing of the asked server, as in the line <c>timing</c>; empty if it is not known.</summary>
+    public string Timing { get; }
+
+    /// <summary>The autopilot settings.</summary>
+    public AutopilotConfig Autopilot { get; }
+
+    /// <summary>The engine of a RaftSim server; empty if it is not known.</summary>
+    public string Engine => OwnConfig["RaftSim"]["Engine"].Text;
+
+    /// <summary>Whether the asked server's autopilot only checks health.</summary>
+    public bool IsAutopilotIdle => OwnConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
+
+    /// <summary>The region of the servers; empty if it is not known.</summary>
+    public string Region =>
+        Servers.Select(static server => server.Tag("region")).FirstOrDefault(static region => region.Length > 0, "");
+
+    /// <summary>The members of this region that are not in the Raft configuration.</summary>
+    public IEnumerable<ClusterMember> Outsiders => Answers.Members.Where(member =>
+        member.Tag("region").Equals(Region, StringComparison.Ordinal)
+            && !Servers.Any(server => server.Member == member));
+
+    /// <summary>The entries of the asked server's <c>retry_join</c>, each with its word in a question.</summary>
+    public IReadOnlyList<(string Address, string Word)> RetryJoin =>
+        [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, WordOf(address)))];
+
+    // Older configurations have the list outside the block server_join.
+    private JsonFields JoinSettings =>
+        OwnConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : OwnConfig["Server"];
+
+    // A Nomad client, or a server of another region, has settings that say nothing about these servers.
+    private JsonFields OwnConfig => Asked is null ? JsonFields.None : Answers.Self["config"];
+
+    /// <summary>Whether a server will never vote. Nomad's community edition ignores the mark.</summary>
+    public bool IsReplica(ReportedServer server) =>
+        server is { IsMarkedReplica: true, IsVoter: false } && Product != Product.Nomad;
+
+    // Nomad's members gossip on a port of their own, and RaftSim's have only Raft's.
+    private static bool IsOfNomad(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
+        || server.Member?.Port.Equals(server.Tag("port"), StringComparison.Ordinal) == false;
+
+    private IEnumerable<string> ReadTiming()
+    {
+        if (OwnConfig["RaftSim"] is { Exists: true } own)
+        {
+            return _timesOfRaftSim.Select(name => $"{name}={own[name].Text}");
+        }
+
+        // Nomad reports null for a multiplier that is not set.
+        ulong multiplier = Math.Max(1, OwnConfig["Server"]["RaftMultiplier"].Number);
+        string leaves = OwnConfig["LeaveOnTerm"].Flag ? "true" : "false";
+        return OwnConfig["Server"].Exists
+            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaves}", .. Joining()]
+            : [];
+    }
+
+    private string[] Joining()
+    {
+        Duration interval = new((long)Math.Min(JoinSettings["RetryInterval"].Number, (ulong)Duration.Seconds(3600).Nanos));
+        return RetryJoin.Count == 0 ? [] :
+        [
+            $"retry_join={string.Join(',', RetryJoin.Select(static entry => entry.Word))}",
+            .. interval >= Duration.Milliseconds(1) ? [$"retry_interval={interval}"] : (string[])[],
+        ];
+    }
+
+    // The default port of gossip may be left out. An IP address without a server may belong to a machine that is gone.
+    private string WordOf(string address) => Servers
+        .FirstOrDefault(server =>
+            ((string?[])[address, $"{address}:4648"]).Contains(server.Member?.JoinAddress, StringComparer.Ordinal))?.Name
+        ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostWord(address));
+
+    private string HostWord(string address) => Servers
+        .FirstOrDefault(server => address.Split('.', ':')[0].Equals(server.RealName, StringComparison.OrdinalIgnoreCase))?.Name
+        ?? ScenarioTiming.AutoJoin;
+
+    private static AutopilotConfig ReadAutopilot(JsonFields settings)
+    {
+        AutopilotConfig config = AutopilotConfig.Default;
+        foreach (string name in AutopilotConfigCommands.Options.Select(static option => option.Name))
+        {
+            if (settings[name].Exists && ScenarioSettings.TryRead($"{name}={settings[name].Text}", ref config) is { } problem)
+            {
+                throw new FormatException(problem.Rule);
+            }
+        }
+
+        return config;
+    }
+
+    private static ReportedServer[] WithUsableNames(IEnumerable<ReportedServer> reported)
+    {
+        // n2 comes before n10. Of two servers with one name, the one that is up keeps it.
+        ReportedServer[] servers =
+        [
+            .. reported.OrderBy(static server => server.RealName.TrimEnd("0123456789".ToCharArray()), StringComparer.Ordinal)
+                .ThenBy(static server => server.RealName.Length).ThenBy(static server => server.RealName, StringComparer.Ordinal)
+                .ThenBy(static server => server.IsDown),
+        ];
+        HashSet<string> taken = new(StringComparer.OrdinalIgnoreCase);
+        servers = [.. servers.Select(server => server with { Name = Claim(server.RealName, taken) })];
+        taken.UnionWith(servers.Select(static server => server.Zone).Where(static zone => Decision.TryParseServer(zone, out _)));
+        Dictionary<string, string> zones = servers.Select(static server => server.Zone).Distinct(StringComparer.Ordinal)
+            .ToDictionary(static zone => zone, zone => zone.Length == 0 ? "" : Claim(zone, taken), StringComparer.Ordinal);
+        return [.. servers.Select(server => server with { Zone = zones[server.Zone] })];
+    }
+
+    // Returns the nearest name that is one word of the language and means nothing else.
+    private static string Claim(string wanted, HashSet<string> taken)
+    {
+        string word = string.Concat(wanted.Select(static letter =>
+            char.IsLetterOrDigit(letter) || "_.:/@+".Contains(letter, StringComparison.Ordinal) ? letter : '-'));
+        string name = word;
+        for (int number = 2; IsKeyword(name.ToLowerInvariant()) || !taken.Add(name); number++)
+        {
+            name = string.Create(CultureInfo.InvariantCulture, $"{word}-{number}");
+        }
+
+        return name;
+
+        static bool IsKeyword(string name) => ScenarioWho.IsReserved(name) || name is "newer";
+    }
+}

@@ -1,0 +1,109 @@
+using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
+using RaftSim.Client;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A server of a running cluster, as Raft, the membership and the health report describe it together.</summary>
+internal sealed record ReportedServer
+{
+    // No delay of a network is as long as this, so a server with an older contact is not merely slow.
+    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
+
+    /// <summary>Joins what the answers say about a server of the Raft configuration.</summary>
+    public ReportedServer(RaftPeer server, ClusterAnswers answers)
+    {
+        Id = server.Id;
+
+        // A member of the same name and another id has replaced the server.
+        Member = answers.Members.FirstOrDefault(member => member.Tag("id") is { Length: > 0 } id
+            ? id.Equals(Id, StringComparison.Ordinal)
+            : member.Name.Equals(server.Name, StringComparison.Ordinal));
+        Label = new(Id, Member?.Name ?? server.Name, server.Address, Tag("region"));
+        RealName = Array.Find([Label.Name, new ServerLabel(Id, server.Name, "").Name, Id], static name => name.Length > 0)
+            ?? throw new FormatException("a server has neither a name nor an id");
+        Name = RealName;
+        Zone = Tag(ServerTraits.ZoneTag);
+        IsVoter = server.IsVoter;
+        IsLeader = server.IsLeader && !answers.IsStale;
+
+        PeerHealth? health = answers.Health?.Of(Id);
+        IsUnhealthy = health is { IsHealthy: false };
+        Status = Member?.Status ?? "";
+        IsGone = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");
+        IsLeaving = !IsGone && Status is "leaving" or "left";
+        IsSilent = !IsLeader && !IsGone && !IsLeaving && (answers.Signs.Silent.Contains(Id, StringComparer.Ordinal)
+            || (IsUnhealthy && (health!.LastContact > _silence || (IsVoter && health.LastTerm == 0))));
+        if (!IsGone && health is { IsHealthy: true, StableSince.Ticks: > 0 } && answers.Date is { } now)
+        {
+            HealthyFor = Duration.Seconds(Math.Clamp((long)(now - health.StableSince).TotalSeconds, 0, int.MaxValue));
+        }
+    }
+
+    /// <summary>Its id in Raft.</summary>
+    public string Id { get; }
+
+    /// <summary>What an operator can call it.</summary>
+    public ServerLabel Label { get; }
+
+    /// <summary>Its entry in the membership; null if it has none.</summary>
+    public ClusterMember? Member { get; }
+
+    /// <summary>Its name in the cluster, without the region.</summary>
+    public string RealName { get; }
+
+    /// <summary>Its name in a question.</summary>
+    public string Name { get; init; }
+
+    /// <summary>The name of its zone in a question; empty for none.</summary>
+    public string Zone { get; init; }
+
+    /// <summary>Its version; empty if it reports none that can be read.</summary>
+    public string Version => Autopilot.UpgradeVersion.Parse(Tag("build")).IsValid ? Tag("build") : "";
+
+    /// <summary>Its custom upgrade version; empty for none.</summary>
+    public string UpgradeVersion => Tag(ServerTraits.VersionTag);
+
+    /// <summary>Whether it runs Nomad Enterprise.</summary>
+    public bool IsEnterprise => Version.Contains("+ent", StringComparison.Ordinal);
+
+    /// <summary>Whether it was started as a read replica.</summary>
+    public bool IsMarkedReplica => Tag(ServerTraits.NonVoterTag) is "1" or "true";
+
+    /// <summary>Whether it has a vote.</summary>
+    public bool IsVoter { get; }
+
+    /// <summary>Whether it leads.</summary>
+    public bool IsLeader { get; }
+
+    /// <summary>Its status in the membership; empty if it has none.</summary>
+    public string Status { get; }
+
+    /// <summary>Whether it has failed or left, or the membership does not know it.</summary>
+    public bool IsGone { get; }
+
+    /// <summary>Whether it still counts as alive, but does not answer the leader.</summary>
+    public bool IsSilent { get; }
+
+    /// <summary>Whether it still takes part, but is shutting down.</summary>
+    public bool IsLeaving { get; }
+
+    /// <summary>Whether it is treated as down although the cluster has not given it up.</summary>
+    public bool IsInDoubt => IsSilent || IsLeaving;
+
+    /// <summary>Whether the simulation starts without it.</summary>
+    public bool IsDown => IsGone || IsInDoubt;
+
+    /// <summary>Whether the leader reports it as unhealthy.</summary>
+    public bool IsUnhealthy { get; }
+
+    /// <summary>For how long it has been healthy, in whole seconds; null if it is not, or if that is not known.</summary>
+    public Duration? HealthyFor { get; }
+
+    /// <summary>Returns the name of a member without its region.</summary>
+    public static string NameOf(ClusterMember member) => KnownServers.LabelOf(member).Name;
+
+    /// <summary>Returns one of its tags; empty if it has no such tag.</summary>
+    public string Tag(string name) => Member?.Tag(name) ?? "";
+}

@@ -1,0 +1,50 @@
+using RaftSim.Client;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>
+/// Finds servers that have died, but are still reported as healthy. A leader asks all servers for their figures every 2 s, and
+/// repeats the last ones of a server that does not answer. Those of a living one differ each time, even in an idle cluster.
+/// </summary>
+/// <param name="Silent">The ids of the followers whose figures stand still.</param>
+/// <param name="IsComplete">Whether all other followers have shown that they are up.</param>
+internal sealed record SignsOfLife(IReadOnlyList<string> Silent, bool IsComplete)
+{
+    // Two rounds and their timeout, so that one slow answer raises no doubt.
+    private const int ReadingsMax = 50;
+
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _contactNoise = TimeSpan.FromSeconds(1);
+
+    /// <summary>What is known without a health report.</summary>
+    public static SignsOfLife None { get; } = new([], IsComplete: false);
+
+    /// <summary>Reads the health until every follower has shown a sign of life, or for 5 s.</summary>
+    /// <param name="readAfter">Reads it after a pause; null if there is no report.</param>
+    public static async Task<SignsOfLife> AwaitAsync(Func<TimeSpan, Task<ClusterHealth?>> readAfter)
+    {
+        if (await readAfter(TimeSpan.Zero) is not { Servers.Count: > 0 } first)
+        {
+            return None;
+        }
+
+        ulong[] indexes = [.. first.Servers.Where(static one => one.Peer.IsVoter).Select(static one => one.LastIndex).Order()];
+        ulong committed = indexes.ElementAtOrDefault((indexes.Length - 1) / 2);
+        List<PeerHealth> silent = [.. first.Servers.Where(static one => one is { Peer.IsLeader: false, Status: "alive" })];
+        bool isRenewed = false;
+        for (int reading = 0; reading < ReadingsMax && silent.Count > 0 && await readAfter(_pause) is { } next; reading++)
+        {
+            isRenewed |= !next.Servers.ToHashSet().SetEquals(first.Servers);
+            silent.RemoveAll(before => next.Of(before.Peer.Id) is { } now && (now.LastIndex > before.LastIndex
+                || (now.LastIndex >= committed && HasHeardLeader(before, now))));
+        }
+
+        // A single report shows only which servers are behind.
+        return new(
+            [.. silent.Where(one => isRenewed || one.LastIndex < committed).Select(static one => one.Peer.Id)],
+            isRenewed || silent.Count == 0);
+    }
+
+    private static bool HasHeardLeader(PeerHealth before, PeerHealth now) =>
+        now.LastContact != before.LastContact && now.LastContact < (before.LastContact ?? TimeSpan.Zero) + _contactNoise;
+}

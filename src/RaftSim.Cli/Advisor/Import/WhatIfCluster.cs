@@ -1,0 +1,98 @@
+using System.Globalization;
+using RaftSim.Cli.Api;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A running cluster, of this program or of Nomad, as the cluster of a question. It is only read.</summary>
+/// <param name="Cluster">The servers and their settings.</param>
+/// <param name="Found">What the cluster reported, in sentences.</param>
+/// <param name="Assumed">What it did not report, and what the simulator cannot model, in sentences.</param>
+internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> Found, IReadOnlyList<string> Assumed)
+{
+    /// <summary>The servers, as the cluster reported them.</summary>
+    public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
+
+    /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
+    public bool MayHideDeath { get; init; }
+
+    /// <summary>Asks any server about all servers, the product and the settings.</summary>
+    public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
+    {
+        try
+        {
+            ClusterReport report = new(await ClusterAnswers.AskAsync(client, cancellation));
+            RequireExplained(report, client.Address);
+            if (!SimScenario.TryRead(string.Join('\n', LinesOf(report)), null, out SimScenario cluster, out var mistake))
+            {
+                throw new UsageException($"{client.Address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
+            }
+
+            return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)])
+            {
+                Servers = report.Servers,
+                MayHideDeath = !report.Answers.Signs.IsComplete || report.Servers.Any(
+                    one => one is { IsVoter: true, IsDown: false } && report.Answers.Health?.Of(one.Id) is null),
+            };
+        }
+        catch (FormatException e)
+        {
+            throw new UsageException($"{client.Address} did not respond like Nomad's API: {e.Message}", e);
+        }
+    }
+
+    // The simulated servers would elect a leader at once, and the answer would be about a healthy cluster.
+    private static void RequireExplained(ClusterReport report, string address)
+    {
+        int voters = report.Servers.Count(static server => server.IsVoter);
+        int alive = report.Servers.Count(static server => server is { IsVoter: true, IsDown: false });
+        if (report.Leader is null && alive > voters / 2)
+        {
+            string share = string.Create(CultureInfo.InvariantCulture, $"{alive} of {voters}");
+            throw new UsageException($"{address}: no leader answers, although {share} voters look alive, so it is not known "
+                + "which are down or cut off; ask again in a minute, or ask another server");
+        }
+    }
+
+    private static IEnumerable<string> LinesOf(ClusterReport report)
+    {
+        yield return $"product {report.Product.Word()}";
+        yield return string.Create(CultureInfo.InvariantCulture, $"servers {report.Servers.Count}");
+        foreach ((int number, ReportedServer server) in report.Servers.Index())
+        {
+            yield return string.Create(CultureInfo.InvariantCulture, $"name {server.Name} s{number}");
+        }
+
+        foreach (string line in report.Servers.SelectMany(server => LinesOf(server, report)))
+        {
+            yield return line;
+        }
+
+        if (report.Timing.Length > 0)
+        {
+            yield return $"timing {report.Timing}";
+        }
+
+        yield return $"autopilot {ScenarioSettings.Write(report.Autopilot)}";
+    }
+
+    private static IEnumerable<string> LinesOf(ReportedServer server, ClusterReport report)
+    {
+        // Health of a longer standing makes no difference to autopilot, and would only take time to simulate.
+        Duration healthy = new[] { server.HealthyFor ?? Duration.Zero, report.Autopilot.ServerStabilizationTime }.Min();
+        string version = server.Version.Length > 0 ? server.Version : report.UsualVersion;
+        (bool IsSo, string Line)[] lines =
+        [
+            (version.Length > 0, $"version {version} {server.Name}"),
+            (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {server.Name}"),
+            (server.Zone.Length > 0, $"zone {server.Zone} {server.Name}"),
+            (report.IsReplica(server), $"replica {server.Name}"),
+            (!server.IsVoter && !report.IsReplica(server), $"waiting {server.Name} healthy {healthy}"),
+            (server.IsGone, $"down {server.Name}"),
+            (server.IsInDoubt, $"just-died {server.Name}"),
+            (server == report.Leader, $"leads {server.Name}"),
+        ];
+        return lines.Where(static one => one.IsSo).Select(static one => one.Line);
+    }
+}

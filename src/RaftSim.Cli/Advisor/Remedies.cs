@@ -1,0 +1,190 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>
+/// The obvious remedies for a question. None of them leaves out a failure, shortens one, or relaxes an expectation.
+/// </summary>
+/// <param name="question">The question that went wrong.</param>
+internal sealed class Remedies(AskedQuestion question)
+{
+    /// <summary>In a cost, the place of the time that a remedy adds.</summary>
+    public const string Time = "{time}";
+
+    // Longer runs would keep the user waiting for advice that no operator follows.
+    private static readonly Duration _spacingMax = Duration.Seconds(1800);
+
+    private readonly ScenarioCluster _cluster = question.Scenario.Cluster;
+    private readonly AutopilotConfig _config = question.Scenario.Cluster.Config;
+
+    /// <summary>The kinds of remedies that could matter here. Each has its variants, the mildest first.</summary>
+    public IEnumerable<RemedyKind> Kinds => ((RemedyKind[])[.. OfProcedure(), .. OfCluster(), .. OfAutopilot(), .. OfTiming()])
+        .Where(static kind => kind.Variants.Length > 0);
+
+    // The servers that could vote. The community edition of Nomad has no read replicas.
+    private int Electors => Enumerable.Range(0, question.Founders)
+        .Count(server => question.Product == Product.Nomad || !_cluster.At(server).IsReplica);
+
+    private bool HasSlowness => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
+
+    private string Condition => (new WaitConditions(_cluster), Has("add", "restart", "upgrade", "wipe")) switch
+    {
+        (var until, true) =>
+            $"{until.Started("each server that has started")}, and autopilot has removed any that are gone for good",
+        (var until, false) => until.Removed("the servers that are down"),
+    };
+
+    private IEnumerable<RemedyKind> OfProcedure()
+    {
+        Duration usual = Duration.Seconds(question.Product == Product.RaftSim ? 30 : 60);
+        Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
+        Duration[] times = [usual, usual * 2, usual * 4];
+        times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
+        string until = $"wait until {Condition}";
+        yield return Kind("more time between the steps", times, time => new(
+            $"before each step that takes servers out, {until} (estimate: {time})", Time,
+            arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
+        yield return Kind("one server at a time", times, time => new(
+            $"take the servers out one at a time; before each, {until} (estimate: {time})", Time,
+            arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
+
+        // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
+        string commands = question.Product == Product.RaftSim
+            ? "'raftsim operator raft remove-peer'"
+            : "'nomad server force-leave' and then 'nomad operator raft remove-peer'";
+        yield return new("removing dead servers first", [new(
+            $"remove dead servers before the next one goes down, with {commands}",
+            "an operator must act in time, and a removed server must join again",
+            static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
+    }
+
+    private IEnumerable<RemedyKind> OfCluster()
+    {
+        int before = int.Parse(question.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
+        bool isDescribed = question.Arguments.Question is not null || question.Arguments.ValueOf(WhatIfOptions.From) is not null;
+        bool addsZones = question.Zones.Length is > 0 and < Enlargement.ZonesMin;
+
+        // An even number of voters tolerates no more failures than one less.
+        int[] counts = Electors % 2 == 0 ? [1, 3] : [2, 4];
+        yield return Kind("more servers", IsAboutAllServers() ? [] : counts, more => new(
+            $"run {more} more {(more == 1 ? "server" : "servers")}, {question.Founders + more} in all"
+                + (addsZones ? $", in {Math.Min(Enlargement.ZonesMin, question.Zones.Length + more)} zones" : ""),
+            $"{more} more {(more == 1 ? "machine" : "machines")}, to which every write is sent",
+            arguments => isDescribed || before > 0 || addsZones
+                ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
+                : arguments.With(WhatIfOptions.Servers, $"{question.Founders + more}")));
+        if (_cluster.Zones == 2)
+        {
+            yield return new("a third zone", [new(
+                "spread the servers over 3 zones", "a third site",
+                static arguments => arguments.With(WhatIfOptions.Zones, "3"))]);
+        }
+    }
+
+    private IEnumerable<RemedyKind> OfAutopilot()
+    {
+        Duration[] contacts = [Duration.Milliseconds(500), Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
+        Duration stable = _config.ServerStabilizationTime;
+        Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
+        Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
+        yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
+        yield return Setting(nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(Electors - 1 + (Electors % 2)), 0]).Distinct()
+            .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)question.Founders));
+        yield return Setting(
+            nameof(_config.LastContactThreshold), contacts.Where(time => HasSlowness && time > _config.LastContactThreshold));
+        yield return Setting(nameof(_config.MaxTrailingLogs),
+            ((ulong[])[1_000, 10_000]).Where(logs => HasSlowness && logs > _config.MaxTrailingLogs));
+        yield return Setting(nameof(_config.ServerStabilizationTime),
+            [.. shorter.Where(time => time < stable), .. longer.Where(time => time > stable)]);
+        if (question.Product == Product.Nomad)
+        {
+            yield break;
+        }
+
+        if (question.Zones.Length > 0)
+        {
+            yield return Setting(nameof(_config.EnableRedundancyZones), [Flag(!_config.EnableRedundancyZones)]);
+        }
+
+        int versions = Enumerable.Range(0, question.Scenario.ServerCount).Select(_cluster.At)
+            .DistinctBy(static server => (server.Version, server.UpgradeVersion)).Count();
+        if (versions > 1 || Has("upgrade"))
+        {
+            yield return Setting(nameof(_config.DisableUpgradeMigration), [Flag(!_config.DisableUpgradeMigration)]);
+        }
+    }
+
+    private IEnumerable<RemedyKind> OfTiming()
+    {
+        ScenarioTiming timing = _cluster.Timing;
+        if (question.Product == Product.RaftSim)
+        {
+            Duration election = timing.ElectionTimeout ?? Duration.Seconds(1);
+            Duration[] times = [Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
+            yield return Timing(
+                nameof(timing.ElectionTimeout), times.Where(time => time < election || (HasSlowness && time > election)));
+            yield break;
+        }
+
+        int multiplier = timing.RaftMultiplier ?? 1;
+        yield return Timing(
+            "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowness && factor > multiplier)));
+        if (Has("stop", "upgrade"))
+        {
+            yield return Timing("leave_on_terminate", [Flag(timing.LeaveOnTerminate != true)]);
+        }
+    }
+
+    // Further servers would be spared by a question that replaces all servers, or takes them all out at once, by their names.
+    private bool IsAboutAllServers()
+    {
+        IEnumerable<IEnumerable<TimedLine>> outages = question.Lines.Where(static line => line.IsOutage)
+            .GroupBy(line => _cluster.Added > 0 ? Duration.Zero : line.At);
+        return question.Founders > 1 && outages.Any(lines => !Enumerable.Range(0, question.Founders).Select(_cluster.NameOf)
+            .Except(lines.SelectMany(static line => line.Words), StringComparer.OrdinalIgnoreCase).Any());
+    }
+
+    private bool Has(params string[] verbs) => question.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
+
+    private static string Flag(bool value) => value ? "true" : "false";
+
+    private RemedyKind Setting<T>(string name, IEnumerable<T> values)
+    {
+        Option option = AutopilotConfigCommands.Options
+            .Single(setting => string.Equals(setting.Name, name, StringComparison.Ordinal)).Option;
+        return Kind(name, values, value => new(
+            $"set {name} to {value}", CostOf(name, value), arguments => arguments.With(option, $"{value}")));
+    }
+
+    private RemedyKind Timing<T>(string name, IEnumerable<T> values) => Kind(name, values, value => new(
+        $"set {name} to {value} on every server", $"every server must restart, and {CostOf(name, value)}",
+        arguments => arguments.WithTiming(name, $"{value}")));
+
+    private string CostOf(string setting, object? value) => (setting, value) switch
+    {
+        (nameof(_config.CleanupDeadServers), "true") => "a server that is away for long loses its vote",
+        (nameof(_config.CleanupDeadServers), _) => "dead servers count as voters until an operator removes them",
+        (nameof(_config.MinQuorum), ulong quorum) when quorum > _config.MinQuorum => "a dead voter may stay until it is replaced",
+        (nameof(_config.MinQuorum), _) => "autopilot may shrink the cluster further",
+        (nameof(_config.ServerStabilizationTime), Duration time) =>
+            time < _config.ServerStabilizationTime ? "an unstable server may get a vote" : "new servers vote later",
+        (nameof(_config.EnableRedundancyZones), "true") => "only one server of each zone votes",
+        (nameof(_config.EnableRedundancyZones), _) => "one zone may hold most votes",
+        (nameof(_config.DisableUpgradeMigration), "true") => "old and new versions vote together",
+        (nameof(_config.DisableUpgradeMigration), _) => "servers of a new version vote only when there are enough of them",
+        (nameof(_config.LastContactThreshold) or nameof(_config.MaxTrailingLogs), _) => "a slow server counts as healthy",
+        ("leave_on_terminate", "true") => "from then on each restart takes a server's vote for a while",
+        ("leave_on_terminate", _) => "a stopped server counts as a voter for about a minute",
+        _ when (value as int?) < _cluster.Timing.RaftMultiplier || (value as Duration?) < _cluster.Timing.ElectionTimeout =>
+            "a shorter delay then causes an election",
+        _ => "writes then stop for longer when the leader fails",
+    };
+
+    private static RemedyKind Kind<T>(string name, IEnumerable<T> values, Func<T, Remedy> remedy) =>
+        new(name, [.. values.Select(remedy)]);
+}

@@ -1,0 +1,14 @@
+using RaftSim.Cli.Commands.WhatIf;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A change that may save a cluster.</summary>
+/// <param name="Text">What the operator would do, starting in lower case.</param>
+/// <param name="Cost">What the operator would give up for it, in the same form.</param>
+/// <param name="Apply">Returns the command line that asks the question with this change.</param>
+internal sealed record Remedy(string Text, string Cost, Func<WhatIfArguments, WhatIfArguments> Apply)
+{
+    /// <summary>Returns a remedy that makes both changes.</summary>
+    public Remedy And(Remedy other) =>
+        new($"{Text}, and {other.Text}", $"{Cost}; {other.Cost}", arguments => other.Apply(Apply(arguments)));
+}

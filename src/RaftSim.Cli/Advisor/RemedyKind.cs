@@ -1,0 +1,10 @@
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>Remedies that differ only by a value.</summary>
+/// <param name="Name">What they change.</param>
+/// <param name="Variants">The remedies, the mildest first.</param>
+internal sealed record RemedyKind(string Name, Remedy[] Variants)
+{
+    /// <summary>The variant that is tried together with remedies of other kinds.</summary>
+    public Remedy Typical => Variants[(Variants.Length - 1) / 2];
+}

@@ -1,0 +1,32 @@
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A timed line of a question, in a form that can be edited.</summary>
+/// <param name="At">Its time.</param>
+/// <param name="Text">The line after the time.</param>
+internal sealed record TimedLine(Duration At, string Text)
+{
+    /// <summary>The words of the text, with keywords in lower case.</summary>
+    public string[] Words => WordsOf(Text);
+
+    /// <summary>The first word.</summary>
+    public string Verb => Words[0];
+
+    /// <summary>Whether it does something, unlike an expectation.</summary>
+    public bool IsAction => Verb is not "expect";
+
+    /// <summary>Whether it takes servers out of service.</summary>
+    public bool IsOutage => Verb is "stop" or "kill" or "crash" or "wipe" or "pause" or "isolate" or "partition" or "upgrade"
+        or "readdress" or "stall-disk" or "full-disk";
+
+    /// <summary>Keeps sums of times from overflowing. A time that is too long for the parser stays too long.</summary>
+    public static Duration Bounded(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
+
+    /// <summary>Splits any line of the language.</summary>
+    public static string[] WordsOf(string text) => ScenarioLine.ReadAll(text).Single().Words;
+
+    /// <summary>Returns the line as the parser accepts it.</summary>
+    public override string ToString() => $"at {At} {Text}";
+}

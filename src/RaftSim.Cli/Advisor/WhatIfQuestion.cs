@@ -1,0 +1,94 @@
+using RaftSim.Cli.Syntax;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A question as the lines of a scenario: those of a file, then those that options add or replace.</summary>
+internal sealed class WhatIfQuestion
+{
+    private readonly string _source;
+    private readonly List<string> _lines;
+    private readonly int _written;
+    private readonly List<(string Option, string Value)> _options = [];
+
+    /// <summary>Begins with a text.</summary>
+    /// <param name="source">Where it is from, for errors.</param>
+    /// <param name="text">The text; empty for none.</param>
+    public WhatIfQuestion(string source, string text)
+    {
+        _source = source;
+        _lines = [.. text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n')];
+        _written = _lines.Count;
+    }
+
+    /// <summary>The question in a line: the first comment of the text, or else its lines; then the options.</summary>
+    public string Title
+    {
+        get
+        {
+            string first = _lines.Find(static line => line.Trim().Length > 0)?.Trim() ?? "";
+            string comment = first.StartsWith('#') ? first.TrimStart('#').Trim() : "";
+            string lines = string.Join("; ", _lines.Skip(comment.Length > 0 ? _written : 0)
+                .Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
+            return Join(comment, lines);
+        }
+    }
+
+    /// <summary>Joins two parts of a title, either of which may be empty.</summary>
+    public static string Join(string title, string more) =>
+        title.Length == 0 || more.Length == 0 ? title + more : $"{title.TrimEnd('.')}; {more}";
+
+    /// <summary>Adds the line of an option, if it was given.</summary>
+    /// <param name="option">The option.</param>
+    /// <param name="value">Its value; null when it was not given.</param>
+    /// <param name="line">The line.</param>
+    /// <param name="replaces">The word with which lines begin that it replaces.</param>
+    public void Add(string option, string? value, string line, string? replaces = null)
+    {
+        if (value is null)
+        {
+            return;
+        }
+
+        if (value.ReplaceLineEndings("\n").AsSpan().ContainsAny('\n', '#'))
+        {
+            throw new UsageException($"{option} {value}: must be one line, without #");
+        }
+
+        for (int i = 0; replaces is not null && i < _written; i++)
+        {
+            string first = _lines[i].Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries).FirstOrDefault() ?? "";
+            _lines[i] = string.Equals(first, replaces, StringComparison.OrdinalIgnoreCase) ? "" : _lines[i];
+        }
+
+        _lines.Add(line);
+        _options.Add((option, value));
+    }
+
+    /// <summary>Reads it; an error names the place in the text, or the option.</summary>
+    /// <param name="cluster">The cluster that it is about; null: the one in the text.</param>
+    public SimScenario Read(SimScenario? cluster)
+    {
+        if (SimScenario.TryRead(string.Join('\n', _lines), cluster, out SimScenario scenario, out ScenarioMistake? mistake))
+        {
+            return scenario;
+        }
+
+        if (mistake!.Line > _written)
+        {
+            (string option, string value) = _options[mistake.Line - _written - 1];
+            throw new UsageException($"{option} {value}: {Explain(mistake)}");
+        }
+
+        throw new UsageException($"{_source}: {Describe(mistake)}");
+    }
+
+    /// <summary>The place and the rule, or a suggestion for a mistyped word.</summary>
+    public static string Describe(ScenarioMistake mistake) => Mistakes.Nearest(mistake.Word, mistake.Choices) is { } meant
+        ? $"{mistake.Place}: \"{mistake.Word}\": did you mean \"{meant}\"?"
+        : mistake.ToString();
+
+    private static string Explain(ScenarioMistake mistake) =>
+        Mistakes.Nearest(mistake.Word, mistake.Choices) is { } meant ? $"did you mean \"{meant}\"?" : mistake.Rule;
+}

@@ -1,0 +1,89 @@
+using RaftSim.Simulation;
+using RaftSim.Simulation.Stories;
+using Spectre.Console;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>Runs questions under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
+internal sealed class WhatIfRuns(Terminal terminal)
+{
+    private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _tellEvery = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationToken _interruption = terminal.CatchInterruption();
+    private long _toldAt = terminal.Time.GetTimestamp();
+
+    /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>Returns the stories of the runs that were completed, in the order of the seeds.</summary>
+    /// <param name="questionOf">Returns the question for a seed.</param>
+    /// <param name="seeds">The seeds. They are started in this order.</param>
+    /// <param name="label">What is being run; empty for the question itself.</param>
+    /// <param name="endsAtFailure">Whether the first run that fails ends the others.</param>
+    public RunStory[] Run(
+        Func<ulong, SimScenario> questionOf, IReadOnlyList<ulong> seeds, string label, bool endsAtFailure = false)
+    {
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
+        RunStory?[] stories = new RunStory?[seeds.Count];
+        int started = 0;
+        int done = 0;
+        int workers = Math.Min(Environment.ProcessorCount, seeds.Count);
+        Task task = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Factory.StartNew(
+            Work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        Watch(task, () => Volatile.Read(ref done), seeds.Count, label);
+        task.GetAwaiter().GetResult();
+        IsInterrupted |= _interruption.IsCancellationRequested && done < seeds.Count;
+        return [.. stories.OfType<RunStory>()];
+
+        void Work()
+        {
+            try
+            {
+                while (!end.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run && run < seeds.Count)
+                {
+                    RunStory story = questionOf(seeds[run]).TellUnless(
+                        () => end.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
+                    stories[run] = story;
+                    Interlocked.Increment(ref done);
+                    if (endsAtFailure && WhatIfOutcome.Fails(story))
+                    {
+                        end.Cancel();
+                    }
+                }
+            }
+            catch (OperationCanceledException) when (end.IsCancellationRequested)
+            {
+                // A run that was cut short has no story.
+            }
+        }
+    }
+
+    /// <summary>Returns whether the cluster survives and meets all expectations under every seed.</summary>
+    public bool Passes(Func<ulong, SimScenario> questionOf, IReadOnlyList<ulong> seeds, string label) =>
+        Run(questionOf, seeds, label, endsAtFailure: true).Count(static story => !WhatIfOutcome.Fails(story)) == seeds.Count;
+
+    private void Watch(Task task, Func<int> done, int count, string label)
+    {
+        if (terminal.Screen is { } screen && Task.WaitAny([task], _lookEvery) < 0)
+        {
+            screen.Progress().AutoClear(true).Start(context =>
+            {
+                ProgressTask bar = context.AddTask(Markup.Escape(label.Length == 0 ? "runs" : label), maxValue: count);
+                while (Task.WaitAny([task], _lookEvery) < 0)
+                {
+                    bar.Value = done();
+                }
+            });
+        }
+
+        while (Task.WaitAny([task], _lookEvery) < 0)
+        {
+            if (terminal.Time.GetElapsedTime(_toldAt) >= _tellEvery)
+            {
+                terminal.Error.WriteLine($"{label}{(label.Length == 0 ? "" : ": ")}{done()} of {count} runs");
+                _toldAt = terminal.Time.GetTimestamp();
+            }
+        }
+    }
+}

@@ -1,0 +1,178 @@
+using System.CommandLine;
+using RaftSim.Cli.Output;
+using RaftSim.Client;
+
+namespace RaftSim.Cli.Api;
+
+/// <summary>
+/// The general options of Nomad's commands, for every command that connects to a running cluster. If an option is missing or
+/// empty, Nomad's environment variable counts.
+/// </summary>
+internal static class ApiOptions
+{
+    /// <summary>The option whose value is a secret.</summary>
+    public const string TokenOption = "--token";
+
+    private static readonly General _address = new(
+        "--address", NomadVariable.Address, "URL",
+        $"The HTTP address of any server, or several with commas. Default: {ApiAddress.Default}.");
+
+    private static readonly General _region = new(
+        "--region", NomadVariable.Region, "NAME", "The region to query, by default the server's own.");
+
+    private static readonly General _namespace = new(
+        "--namespace", NomadVariable.Namespace, "NAME",
+            "The namespace to send with each request; servers and their settings are not namespaced.");
+
+    private static readonly General _token = new(
+        TokenOption, NomadVariable.Token, "TOKEN", "The ACL token, sent as X-Nomad-Token.");
+
+    private static readonly General _caCert = new(
+        "--ca-cert", NomadVariable.CaCert, "FILE", "A PEM file with the certificate authorities that verify the server.");
+
+    private static readonly General _caPath = new(
+        "--ca-path", NomadVariable.CaPath, "DIR",
+            "A folder of PEM files with certificate authorities, used if --ca-cert is not given.");
+
+    private static readonly General _clientCert = new(
+        "--client-cert", NomadVariable.ClientCert, "FILE", "A PEM file with the client certificate.");
+
+    private static readonly General _clientKey = new("--client-key", NomadVariable.ClientKey, "FILE",
+        "A PEM file with the client certificate's private key.");
+
+    private static readonly General _serverName = new(
+        "--tls-server-name", NomadVariable.ServerName, "NAME", "The name that the server's certificate must have.");
+
+    private static readonly General _skipVerify = new(
+        "--tls-skip-verify", NomadVariable.SkipVerify, null,
+        "Accepts every certificate, so any program can pose as the server.");
+
+    private static readonly General _noColor = new("--no-color", "NOMAD_CLI_NO_COLOR", null, "Prints plain text on a terminal.");
+
+    private static readonly General _forceColor = new(
+        "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Uses colours even in a file or a pipe.");
+
+    private static readonly General[] _access =
+        [_region, _namespace, _token, _caCert, _caPath, _clientCert, _clientKey, _serverName, _skipVerify, _noColor, _forceColor];
+
+    /// <summary>Adds the options to a command, and returns the command.</summary>
+    /// <remarks>
+    /// Each command gets options of its own: an option keeps all commands to which it was ever added, and a process may
+    /// run thousands of command lines.
+    /// </remarks>
+    public static Command AddTo(Command command)
+    {
+        command.Add(_address.Create());
+        return AddAccessTo(command);
+    }
+
+    /// <summary>
+    /// Adds all options except the address, for a command that gets the address in another way. Returns the command.
+    /// </summary>
+    public static Command AddAccessTo(Command command)
+    {
+        Array.ForEach(_access, general => command.Add(general.Create()));
+        command.Options.Single(static option => option.Name is "--tls-skip-verify").Aliases.Add("--insecure");
+        return command;
+    }
+
+    /// <summary>Creates a client for the server and with the credentials that the options name.</summary>
+    public static OperatorClient Connect(ParseResult parsed, Terminal terminal) => new(Read(parsed, terminal));
+
+    /// <summary>Does the same for an address that another option contains.</summary>
+    public static OperatorClient Connect(ParseResult parsed, Terminal terminal, string option, string address) =>
+        new(Read(parsed, terminal, new(option, address)));
+
+    /// <summary>
+    /// Does the same for a command that acts on the asked server itself, so that no other one can take its place.
+    /// </summary>
+    public static OperatorClient ConnectToOne(ParseResult parsed, Terminal terminal, string action) =>
+        _address.Read(parsed, terminal) is { } given && ApiAddress.ParseAll(given).Length > 1
+            ? throw (given with { Value = ApiAddress.Masked(given.Value) }).Broken($"must name only the server that {action}")
+            : Connect(parsed, terminal);
+
+    /// <summary>Returns the client's settings, perhaps with an address from another option.</summary>
+    public static ClusterClientOptions Read(ParseResult parsed, Terminal terminal, GivenValue? address = null)
+    {
+        return new()
+        {
+            Defaults = variable => Find(variable) switch
+            {
+                { } option => option.Read(parsed, terminal),
+                _ when variable is NomadVariable.Address => address ?? _address.Read(parsed, terminal),
+                _ => terminal.Variable(variable) is { } value ? new(variable, value) : null,
+            },
+            NameOf = variable => Find(variable)?.Option[1..] ?? address?.Source ?? "-address",
+            PathOf = file => OptionFile.PathOf(file, terminal.Folder),
+            Log = line => terminal.Error.WriteLine(CommandLine.LineOf(line)),
+            Time = terminal.Time,
+            IsInteractive = true,
+        };
+
+        static General? Find(string variable) =>
+            Array.Find(_access, one => one.Variable.Equals(variable, StringComparison.Ordinal));
+    }
+
+    /// <summary>Whether an option or a variable about TLS is set.</summary>
+    public static bool MentionsTls(ParseResult parsed, Terminal terminal) =>
+        new[] { _caCert, _caPath, _clientCert, _serverName }.Any(general => general.Read(parsed, terminal) is not null)
+        || _skipVerify.Read(parsed, terminal)?.ToFlag() == true;
+
+    /// <summary>Reads a variable that is true or false, in the spellings of Go. Without it, the result is false.</summary>
+    public static bool Switch(Terminal terminal, string variable) =>
+        terminal.Variable(variable) is { } value && new GivenValue(variable, value).ToFlag();
+
+    /// <summary>Returns the terminal for the answer, with plain text if the user wants no colour.</summary>
+    public static Terminal Show(ParseResult parsed, Terminal terminal) =>
+        IsOn(_noColor, parsed, terminal) ? terminal with { Display = null, Screen = null } : terminal;
+
+    /// <summary>Does the same for an answer that has colours, which the user may also want outside a terminal.</summary>
+    public static Terminal ShowInColour(ParseResult parsed, Terminal terminal) => Show(
+        parsed,
+        terminal.Display is null && IsOn(_forceColor, parsed, terminal)
+            ? terminal with { Display = PlainText.Colour(terminal.Out) }
+            : terminal);
+
+    /// <summary>Creates a flag.</summary>
+    public static Option<bool> Flag(string name, string description) => new("--" + name)
+    {
+        Description = description,
+    };
+
+    /// <summary>Creates an option with a value.</summary>
+    public static Option<string?> Value(string name, string helpName, string description) => new("--" + name)
+    {
+        Description = description,
+        HelpName = helpName,
+    };
+
+    // As in Nomad, the variables about colour count with any value.
+    private static bool IsOn(General colour, ParseResult parsed, Terminal terminal) =>
+        colour.Flag(parsed) ?? (terminal.Variable(colour.Variable) is not null);
+
+    // An option with its variable. One without the name of a value is a flag.
+    private sealed record General(string Option, string Variable, string? ValueName, string Description)
+    {
+        public Option Create()
+        {
+            Option option = ValueName is null ? new Option<bool>(Option) : new Option<string?>(Option) { HelpName = ValueName };
+            option.Description = $"{Description} Overrides {Variable}.";
+            return option;
+        }
+
+        public GivenValue? Read(ParseResult parsed, Terminal terminal)
+        {
+            if ((ValueName is null ? Flag(parsed)?.ToString() : parsed.GetValue<string?>(Option)) is { Length: > 0 } value)
+            {
+                return new(Option, value);
+            }
+
+            return terminal.Variable(Variable) is { } variable ? new(Variable, variable) : null;
+        }
+
+        public bool? Flag(ParseResult parsed) =>
+            parsed.GetResult(Option) is System.CommandLine.Parsing.OptionResult { Implicit: false }
+                ? parsed.GetValue<bool>(Option)
+                : null;
+    }
+}

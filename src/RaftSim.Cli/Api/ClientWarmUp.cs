@@ -1,0 +1,41 @@
+using System.Net.Sockets;
+using RaftSim.Cli.Commands.Vars;
+using RaftSim.Client;
+
+namespace RaftSim.Cli.Api;
+
+/// <summary>
+/// Loads and compiles the code of an HTTP request on an idle processor, while the command line is parsed. That takes far longer
+/// than the request. Its own request is answered from memory, and opens no connection.
+/// </summary>
+internal static class ClientWarmUp
+{
+    /// <summary>Starts the thread, which does not delay the end of the process.</summary>
+    public static void Begin()
+    {
+        // No tool measures a client command, and setting that up takes longer than the request, too.
+        AppContext.SetSwitch("System.Diagnostics.Metrics.Meter.IsSupported", isEnabled: false);
+        AppContext.SetSwitch("System.Net.Http.EnableActivityPropagation", isEnabled: false);
+        if (Environment.ProcessorCount > 1)
+        {
+            new Thread(static () => _ = RehearseAsync()) { IsBackground = true }.Start();
+        }
+    }
+
+    private static async Task<string> RehearseAsync()
+    {
+        using HttpClient http = new(new SocketsHttpHandler
+        {
+            UseProxy = false, UseCookies = false, ConnectCallback = static (_, _) => new(new Reply()),
+        });
+        using Socket unused = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using HttpResponseMessage reply = await http.GetAsync(new Uri(ApiAddress.Default));
+        return VarText.Json(VarClient.Found(new(200, "", """{"ModifyIndex":1,"Items":{"a":"b"}}""")), indent: " ");
+    }
+
+    private sealed class Reply() : MemoryStream("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray())
+    {
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            default;
+    }
+}

@@ -1,0 +1,37 @@
+using System.CommandLine;
+using RaftSim.Client;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Api;
+
+/// <summary>
+/// Reads what the servers of a running cluster can be called, for a <see cref="ServerChoice"/>. The command line searches
+/// itself, so names also work with Nomad and with older servers.
+/// </summary>
+internal static class KnownServers
+{
+    /// <summary>Creates an argument that names a server.</summary>
+    public static Argument<string?> Argument(ArgumentArity arity) =>
+        new("server") { Description = "The name, id or Raft address of a server, such as s3.", Arity = arity };
+
+    /// <summary>Returns the servers of the Raft configuration.</summary>
+    public static async Task<IEnumerable<ServerLabel>> InRaftAsync(
+        OperatorClient client, string failure, CancellationToken cancellation)
+    {
+        RaftConfiguration raft = await client.ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, failure, cancellation);
+        return raft.Servers.Select(static server => new ServerLabel(server.Id, server.Name, server.Address));
+    }
+
+    /// <summary>Returns the members; none if the token may not list them.</summary>
+    public static async Task<IReadOnlyList<ClusterMember>> MembersAsync(
+        OperatorClient client, string failure, CancellationToken cancellation) =>
+        (await client.PeekAsync(MemberList.Path, failure, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
+
+    /// <summary>Returns what a member can be called.</summary>
+    public static ServerLabel LabelOf(ClusterMember member) =>
+        new(member.Tag("id"), member.Name, member.RaftAddress, member.Tag("region"));
+
+    /// <summary>Returns the chosen server, or fails with the line that lists the servers.</summary>
+    public static ServerLabel Require(this ServerChoice choice, string failure) =>
+        choice.Server ?? throw UsageException.Whole(failure + choice.Problem);
+}

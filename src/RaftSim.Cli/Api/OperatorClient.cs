@@ -1,0 +1,159 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftSim.Client;
+using RaftSim.Runtime;
+
+namespace RaftSim.Cli.Api;
+
+/// <summary>
+/// The client as the operator's commands use it: each address gets one attempt, and a failure is a <see cref="UsageException"/>
+/// that begins with the words of Nomad's command.
+/// </summary>
+internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
+{
+    private const int UploadBufferBytes = 1 << 20;
+
+    public ServerPool Servers { get; } = new(options);
+
+    /// <summary>The address of the server that has answered last.</summary>
+    public string Address => Servers.Current.Address.Url;
+
+    /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
+    public static bool HasFrames(HttpResponseMessage reply) =>
+        reply.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
+
+    /// <summary>Returns the response to a read, with any status.</summary>
+    public Task<ApiReply> PeekAsync(string path, string failure, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, path, null, failure, cancellation);
+
+    /// <summary>Returns the answer to a read.</summary>
+    /// <typeparam name="T">What the body describes.</typeparam>
+    public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string failure, CancellationToken cancellation)
+        where T : class => ExplainAsync(failure, async () => (await PeekAsync(path, failure, cancellation)).Read(read));
+
+    /// <summary>Puts the words of a command before the message of a failure.</summary>
+    /// <typeparam name="T">The result of the call.</typeparam>
+    public static async Task<T> ExplainAsync<T>(string failure, Func<Task<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (ClusterException e)
+        {
+            throw UsageException.Whole(failure + e.Message);
+        }
+    }
+
+    /// <summary>Returns the body of a response with status 200.</summary>
+    public async Task<string> AskAsync(
+        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    {
+        ApiReply reply = await SendAsync(method, path, body, failure, cancellation);
+        return reply.Status is 200 ? reply.Body : throw UsageException.Whole(failure + reply.Problem);
+    }
+
+    /// <summary>Does the same, for a command that prints or changes the JSON as the server wrote it.</summary>
+    public async Task<JsonNode> AskJsonAsync(
+        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    {
+        string answer = await AskAsync(method, path, body, failure, cancellation);
+        try
+        {
+            return JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false })
+                ?? throw new JsonException("it is null");
+        }
+        catch (JsonException e)
+        {
+            throw OtherAnswer(failure, e.Message);
+        }
+    }
+
+    /// <summary>Does the same for a body that must be an object, in which some properties must be lists of objects.</summary>
+    public async Task<JsonObject> AskObjectAsync(
+        HttpMethod method, string path, string failure, CancellationToken cancellation, params string[] lists)
+    {
+        JsonObject answer = await AskJsonAsync(method, path, null, failure, cancellation) as JsonObject
+            ?? throw OtherAnswer(failure, "it is not an object");
+        string? wrong = Array.Find(
+            lists, name => answer[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
+        return wrong is null ? answer : throw OtherAnswer(failure, $"it has no list of {wrong}");
+    }
+
+    /// <summary>Saves or restores a state, without a time limit.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="archive">The archive to send; <see langword="null"/> to ask for one.</param>
+    /// <param name="failure">The beginning of an error's text.</param>
+    /// <param name="read">Reads a response with status 200, and returns the failure that it reports, if any.</param>
+    /// <param name="cancellation">Ends the request.</param>
+    public async Task TransferAsync(
+        string path, Stream? archive, string failure, Func<HttpResponseMessage, Task<string?>> read,
+        CancellationToken cancellation)
+    {
+        ApiLink server = Servers.Current;
+        using HttpRequestMessage request = server.RequestFor(archive is null ? HttpMethod.Get : HttpMethod.Put, path);
+        request.Content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
+        request.Headers.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
+
+        // A refusal then comes before the upload.
+        request.Headers.ExpectContinue = archive is { CanSeek: true, Length: > UploadBufferBytes };
+        try
+        {
+            using HttpResponseMessage reply = await server.OpenAsync(request, cancellation);
+            if (reply.StatusCode != HttpStatusCode.OK)
+            {
+                byte[] body = await reply.Content.ReadAsByteArrayAsync(cancellation);
+                throw UsageException.Whole(failure + server.ReplyOf(reply, body).Problem);
+            }
+
+            if (await read(reply) is { } reason)
+            {
+                throw UsageException.Whole($"{failure}Unexpected response code: 500 ({server.Quote(reason)})");
+            }
+        }
+        catch (HttpRequestException e)
+        {
+            throw UsageException.Whole(failure + server.ReplyOf(e).Problem);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            bool isCut = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
+            throw UsageException.Whole(failure + (archive is null ? "" : "outcome unknown: ")
+                + (isCut ? $"the reply of {Address} broke off" : e.Message));
+        }
+    }
+
+    /// <summary>
+    /// Of several addresses, chooses one that answers and, if possible, has a leader. For work that cannot move halfway.
+    /// </summary>
+    public async Task ChooseServerAsync(TimeSpan limit, CancellationToken cancellation)
+    {
+        const string Path = "/v1/status/leader?stale";
+        Retries withLeader = Retries.Once(limit) with { When = static reply => !reply.IsAnswer || !reply.Says(":") };
+        if (Servers.Count > 1 && withLeader.When(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
+        {
+            await Servers.SendAsync(HttpMethod.Get, Path, null, Retries.Once(limit), cancellation);
+        }
+    }
+
+    /// <inheritdoc cref="ChooseServerAsync(TimeSpan, CancellationToken)"/>
+    public Task ChooseServerAsync(CancellationToken cancellation) => ChooseServerAsync(TimeSpan.FromSeconds(4), cancellation);
+
+    /// <inheritdoc/>
+    public void Dispose() => Servers.Dispose();
+
+    private async Task<ApiReply> SendAsync(
+        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    {
+        // A write without an answer cannot be repeated, so it must not go to a server that hangs.
+        await (method == HttpMethod.Get ? Task.CompletedTask : ChooseServerAsync(cancellation));
+        TimeSpan limit = Servers.Count > 1 && method == HttpMethod.Get ? Retries.AnswerLimit : TimeSpan.FromMinutes(1);
+        ApiReply reply = await Servers.SendAsync(method, path, body, Retries.Once(limit), cancellation);
+        return reply.Status > 0 ? reply : throw UsageException.Whole(failure + reply.Problem);
+    }
+
+    private UsageException OtherAnswer(string failure, string reason) =>
+        UsageException.Whole($"{failure}{Address} did not respond like a RaftSim server: {reason}");
+}

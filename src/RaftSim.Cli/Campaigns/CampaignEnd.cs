@@ -1,0 +1,80 @@
+using System.Globalization;
+using RaftSim.Cli.Commands;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Campaigns;
+
+namespace RaftSim.Cli.Campaigns;
+
+/// <summary>Checks what a range of seeds must have shown besides the fact that no promise was broken.</summary>
+internal static class CampaignEnd
+{
+    // With at least this many seeds, each kind of fault must have struck in some world.
+    private const ulong EnoughSeeds = 300;
+
+    // A report names at most this many ranges of missing seeds.
+    private const int NamedRanges = 5;
+
+    /// <summary>Reports requested seeds that have no result, such as those that hung; returns the exit code.</summary>
+    public static int RequireSeeds(CampaignRecord record, Action<string> tell)
+    {
+        SeedSet missing = record.Missing;
+        if (missing.Ranges.Count == 0)
+        {
+            return 0;
+        }
+
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        string some = Join(missing.Ranges.Take(NamedRanges).Select(range =>
+            string.Create(culture, $"{range.First}{(range.First == range.Last ? "" : $"..{range.Last}")}")));
+        string more = missing.Ranges.Count > NamedRanges ? ", and others" : "";
+        tell(string.Create(
+            culture, $"FAILED: results of {missing.Count} of {record.Requested.Count} seeds are missing: {some}{more}"));
+        return 1;
+    }
+
+    /// <summary>Reports requested faults, states and times that no world has shown; returns the exit code.</summary>
+    public static int Conclude(SimulationRequest request, SimCampaign campaign, Action<string> tell)
+    {
+        // If a fault never struck in this many worlds, the run has not shown that the cluster survives it. In worlds of a chosen
+        // shape, some kinds of a swarm cannot strike.
+        bool isUsual = request is { Servers: null, Zones: null };
+        IReadOnlyList<FaultKind> never = campaign.Worlds >= EnoughSeeds && (isUsual || !request.Faults.IsSwarm)
+            ? campaign.NeverStruck(request.Faults.Kinds)
+            : [];
+        if (never.Count > 0)
+        {
+            tell($"FAILED: faults that never occurred in any of these worlds: {Join(never.Select(FaultCounts.NameOf))}");
+        }
+
+        // The same holds for a state that none of a very large number of worlds has reached.
+        IReadOnlyList<SimState> owed = isUsual
+            ? campaign.Reached.OwedBy(campaign.Worlds, request.Faults, request.Duration)
+            : [];
+        if (owed.Count > 0)
+        {
+            tell($"FAILED: states that were never reached in any of these worlds: {Join(owed.Select(StatesReached.NameOf))}");
+        }
+
+        string[] breaches = [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
+        foreach (string breach in breaches)
+        {
+            tell($"FAILED: {breach}");
+        }
+
+        return never.Count == 0 && owed.Count == 0 && breaches.Length == 0 ? 0 : 1;
+    }
+
+    /// <summary>Prints how many worlds were not required to recover; prints nothing if all were.</summary>
+    public static void TellLost(SimCampaign campaign, TextWriter output)
+    {
+        if (campaign.Unrecoverable > 0)
+        {
+            output.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{campaign.Unrecoverable} of {campaign.Worlds} worlds lost more disks than a cluster can tolerate, ")
+                + "so their recovery was not checked");
+        }
+    }
+
+    private static string Join(IEnumerable<string> names) => string.Join(", ", names);
+}

@@ -1,0 +1,92 @@
+using System.Globalization;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Processes;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Campaigns;
+
+namespace RaftSim.Cli.Campaigns;
+
+/// <summary>Reports the combined results of many worlds: on the screen, and in the file of <c>--results</c>.</summary>
+internal static class CampaignReport
+{
+    /// <summary>Creates an empty record for the worlds of a request.</summary>
+    public static CampaignRecord Begin(SimulationRequest request)
+    {
+        CampaignRecord record = new()
+        {
+            Program = ThisProgram.Version,
+            Servers = request.Servers,
+            Zones = request.Zones,
+            Duration = request.Duration,
+            Faults = request.Faults,
+            HasVariables = request.HasVariables,
+        };
+        (ulong first, ulong last) = request.ShardOf ?? (request.First, request.Last);
+        record.Requested.TryAdd(first, last);
+        return record;
+    }
+
+    /// <summary>Prints the results, up to and including the sum of the trace hashes.</summary>
+    public static void Print(SimCampaign campaign, FaultPlan faults, TextWriter output)
+    {
+        output.WriteLine(campaign.Times);
+        output.WriteLine($"faults: {campaign.Faults.Describe(faults.Kinds)}");
+        output.WriteLine($"reached {campaign.Reached}");
+        JudgedTable.Print(campaign, output);
+        CampaignEnd.TellLost(campaign, output);
+        output.WriteLine($"trace {campaign.TraceSum:x32}");
+    }
+
+    /// <summary>Prints the verdict on all worlds together, and returns the exit code.</summary>
+    public static int Judge(SimulationRequest request, CampaignRecord record, Terminal terminal)
+    {
+        SimCampaign campaign = record.Campaign;
+        PrintFailures(campaign, terminal);
+
+        // What one shard lacks, another one may have: seeds, states and faults. The merged report checks this.
+        int rest = request.ShardOf is null
+            ? Math.Max(CampaignEnd.RequireSeeds(record, Tell), CampaignEnd.Conclude(request, campaign, Tell))
+            : 0;
+        if (campaign.Failures.Count == 0 && rest == 0)
+        {
+            VerdictText.Print(terminal, string.Create(
+                CultureInfo.InvariantCulture, $"passed: no violations in {campaign.Worlds} worlds"));
+        }
+
+        return campaign.Failures.Count > 0 ? 1 : rest;
+
+        void Tell(string line) => VerdictText.PrintError(terminal, line);
+    }
+
+    /// <summary>Lists every seed that failed, with the command that replays it.</summary>
+    public static void PrintFailures(SimCampaign campaign, Terminal terminal)
+    {
+        if (campaign.Failures.Count > 0)
+        {
+            VerdictText.Print(terminal, string.Create(
+                CultureInfo.InvariantCulture, $"FAILED: {campaign.Failures.Count} of {campaign.Worlds} seeds failed"));
+        }
+
+        foreach (CampaignFailure failure in campaign.Failures)
+        {
+            terminal.Out.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"seed {failure.Seed} FAILED after {failure.Time.Rounded()}: {failure.Checker}: {failure.Explanation}"));
+            terminal.Out.WriteLine($"replay: {failure.ReplayCommand}");
+        }
+    }
+
+    /// <summary>Replaces the contents of the file with the record.</summary>
+    public static void Save(CampaignRecord record, string file, string folder)
+    {
+        OptionFile.Use("--results", file, folder, path =>
+        {
+            // If the process is killed while it writes, the old file stays intact.
+            string next = path + ".new";
+            File.WriteAllText(next, record.ToJson());
+            File.Move(next, path, overwrite: true);
+            return path;
+        });
+    }
+}

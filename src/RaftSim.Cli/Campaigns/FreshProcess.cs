@@ -1,0 +1,105 @@
+using System.Diagnostics;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Processes;
+using RaftSim.Simulation;
+
+namespace RaftSim.Cli.Campaigns;
+
+/// <summary>
+/// Runs the world of a failure again in a fresh process. A failure that only occurs after other worlds have run in the
+/// same process would be a defect of the simulator, and could not be replayed.
+/// </summary>
+internal static class FreshProcess
+{
+    private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Returns a line that says whether the same failure occurred again.</summary>
+    /// <param name="request">The request of the simulation.</param>
+    /// <param name="failure">The result of the failed run.</param>
+    /// <param name="silence">
+    /// A process that prints nothing for this long hangs, because a run in progress reports regularly how far it is.
+    /// </param>
+    /// <param name="time">The source of time.</param>
+    public static string Confirm(SimulationRequest request, SimulationResult failure, TimeSpan silence, TimeProvider time)
+    {
+        try
+        {
+            if (Run(request.Describe(failure.Seed).Split(' '), silence, time) is not (int exit, string last))
+            {
+                return $"NOT REPRODUCED in a fresh process, which printed nothing for {silence.TotalSeconds:0}s: this is "
+                    + "also a bug in the simulator";
+            }
+
+            return exit == 1 && string.Equals(last, $"trace {failure.TraceHash:x32}", StringComparison.Ordinal)
+                ? "reproduced in a fresh process"
+                : $"NOT REPRODUCED in a fresh process, which exited with {exit} after \"{last}\": this is "
+                    + "also a bug in the simulator";
+        }
+        catch (Exception e) when (e is System.ComponentModel.Win32Exception or InvalidOperationException or IOException)
+        {
+            return $"not rerun in a fresh process, which cannot be started: {e.Message}";
+        }
+    }
+
+    // Returns null if the process hangs.
+    private static (int Exit, string Last)? Run(string[] args, TimeSpan silence, TimeProvider time)
+    {
+        string[] command = [.. ThisProgram.Command, .. args];
+        ProcessStartInfo start = new(command[0], command[1..])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
+
+        using Process process = Process.Start(start) ?? throw new InvalidOperationException("no process");
+        string last = "";
+        long heardAt = time.GetTimestamp();
+        long seenAt = heardAt;
+        long computed = 0;
+        process.OutputDataReceived += (_, told) => last = Hear(told.Data) ?? last;
+        process.ErrorDataReceived += (_, told) => Hear(told.Data);
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+        while (!process.WaitForExit(_lookEvery))
+        {
+            long at = Interlocked.Read(ref heardAt);
+            long now = Computed(process);
+            if (at != seenAt)
+            {
+                seenAt = at;
+                computed = now;
+            }
+
+            if (Patience.IsOver(silence, time.GetElapsedTime(at), new(now - computed)))
+            {
+                process.Kill(entireProcessTree: true);
+                return null;
+            }
+        }
+
+        // Waits until the whole output has been read.
+        process.WaitForExit();
+        return (process.ExitCode, last);
+
+        string? Hear(string? line)
+        {
+            Interlocked.Exchange(ref heardAt, time.GetTimestamp());
+            return line;
+        }
+    }
+
+    /// <summary>Returns how long a process has computed, in ticks; 0 if it has ended.</summary>
+    internal static long Computed(Process process)
+    {
+        try
+        {
+            return process.TotalProcessorTime.Ticks;
+        }
+        catch (Exception e) when (e is InvalidOperationException or System.ComponentModel.Win32Exception)
+        {
+            // The process has just ended.
+            return 0;
+        }
+    }
+}

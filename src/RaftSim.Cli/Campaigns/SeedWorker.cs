@@ -1,0 +1,70 @@
+using System.Globalization;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Output;
+using RaftSim.Simulation;
+
+namespace RaftSim.Cli.Campaigns;
+
+/// <summary>Runs one world after another, and can be watched while it does.</summary>
+internal sealed class SeedWorker(TimeProvider time)
+{
+    /// <summary>
+    /// The time without progress after which a world hangs. No step of a server takes this long. A world that is stuck
+    /// at one moment of virtual time detects that itself.
+    /// </summary>
+    public static readonly TimeSpan HangsAfter = TimeSpan.FromMinutes(1);
+
+    private volatile SimWorld? _world;
+    private SimWorld? _seen;
+    private long _seenEvents;
+    private long _seenAt;
+    private TimeSpan _computed;
+
+    /// <summary>The seed of the world in progress.</summary>
+    public ulong Seed => _world?.Seed ?? 0;
+
+    /// <summary>The virtual time that this world has reached.</summary>
+    public Duration Now => _world?.Now ?? Duration.Zero;
+
+    /// <summary>Runs the world of a seed.</summary>
+    public SimulationResult Run(SimulationRequest request, ulong seed)
+    {
+        SimWorld world = request.World(seed);
+        return Run(world, () => request.Run(world, Watch));
+    }
+
+    /// <summary>Runs a world.</summary>
+    public SimulationResult Run(SimWorld world, Func<SimulationResult> run)
+    {
+        Watch(world);
+        SimulationResult result = run();
+        _world = null;
+        return result;
+    }
+
+    /// <summary>Switches to another world, which is now in progress.</summary>
+    public void Watch(SimWorld world) => _world = world;
+
+    /// <summary>
+    /// Whether the world in progress has not advanced for <see cref="HangsAfter"/>. Only the watching thread calls
+    /// this.
+    /// </summary>
+    public bool Hangs()
+    {
+        SimWorld? world = _world;
+        long events = world?.Events ?? 0;
+        if (world != _seen || events != _seenEvents || world is null)
+        {
+            (_seen, _seenEvents, _seenAt) = (world, events, time.GetTimestamp());
+            _computed = Environment.CpuUsage.TotalTime;
+            return false;
+        }
+
+        return Patience.IsOver(HangsAfter, time.GetElapsedTime(_seenAt), Environment.CpuUsage.TotalTime - _computed);
+    }
+
+    /// <summary>Reports that the world in progress hangs.</summary>
+    public void TellHang(string replay, Terminal terminal) => VerdictText.Print(terminal, string.Create(
+        CultureInfo.InvariantCulture,
+        $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangsAfter.TotalSeconds:0}s\nreplay: {replay}"));
+}

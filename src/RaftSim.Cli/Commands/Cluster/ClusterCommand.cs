@@ -1,0 +1,73 @@
+using System.CommandLine;
+using Microsoft.Extensions.Logging;
+using RaftSim.Cli.Hosting;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
+using Spectre.Console;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary><c>raftsim cluster</c>: several servers in this process, for trying things out.</summary>
+internal static class ClusterCommand
+{
+    /// <summary>Its name.</summary>
+    public const string Name = "cluster";
+
+    /// <summary>Makes it.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = new(Name, "Runs a cluster of real servers in this process, each with its own ports and folder, until "
+            + "Ctrl+C. When restarted with the same folder, it keeps its data.\n\n"
+            + "In a terminal, keys kill, start, pause and cut off servers, add one, and transfer leadership. A digit selects a "
+            + "server, and the last line lists the keys that act on it.\n\n"
+            + "Examples:\n"
+            + "  raftsim cluster --servers 5 --data-dir five\n"
+            + "  raftsim cluster --tls --acl\n"
+            + "  raftsim cluster --engine dotnext --data-dir other\n"
+            + "  raftsim cluster --ephemeral --base-port 0");
+        SettingOptions options = new(command, KnownSettings.OfCluster);
+        command.SetAction((parsed, _) => ServerOutput.RunAsync(
+            WithErrorsAboveKeys(terminal), own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
+        return command;
+    }
+
+    private static Terminal WithErrorsAboveKeys(Terminal terminal) =>
+        terminal is { Keys: not null, Screen: not null, Display: { } display }
+            ? terminal with { Error = new DisplayWriter(display) }
+            : terminal;
+
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
+    {
+        IAnsiConsole? display = terminal.Keys is null ? null : terminal.Display;
+        using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal, expectsFailures: display is not null);
+        using IDisposable? export = MetricsExport.Start(values, terminal);
+        await using ClusterRun run = new(values, terminal, loggers);
+        using IDisposable subscription = run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, raised));
+        await run.StartAsync(reload.Interrupted);
+        _ = IgnoredSettings.WarnOfStoredAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
+        if (display is not null)
+        {
+            display.MarkupLine($"Live page: [bold]{run.Addresses[0].Http}/ui/[/]");
+            display.WriteLine($"Data: {run.Folder ?? "in memory"}");
+            display.WriteLine($"Engine: {run.Engine}");
+            if (run.CaFile is not null)
+            {
+                display.WriteLine($"Clients: export NOMAD_ADDR={run.Addresses[0].Http} NOMAD_CACERT={run.CaFile}");
+            }
+
+            run.Begin(reload);
+            await using ClusterKeys keys = new(run, display, terminal);
+            await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
+            return 0;
+        }
+
+        AddressTable.Print(terminal, run.Addresses);
+        terminal.Out.WriteLine($"Engine: {run.Engine}");
+        string trust = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
+        terminal.Out.WriteLine(
+            $"Try: curl {trust}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");
+        run.Begin(reload);
+        await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
+        return 0;
+    }
+}

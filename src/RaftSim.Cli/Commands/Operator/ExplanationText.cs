@@ -1,0 +1,54 @@
+using RaftSim.Cli.Output;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>Explains autopilot's actions to the user: the times, each server, then the latest events.</summary>
+internal static class ExplanationText
+{
+    private static readonly string[] _titles = ["Server", "State", "Health", "For", "Why", "Next"];
+
+    /// <summary>Prints the explanation. Ages are measured by the leader's clock.</summary>
+    public static void Print(ExplanationView view, Terminal terminal)
+    {
+        TextWriter output = terminal.Out;
+        string checkedAt = view.StateTime is { } state ? $"{Span(state, view.Time)} ago" : "none yet";
+        output.WriteLine($"Last health check: {checkedAt}.");
+        if (view.NextRound is { } round)
+        {
+            output.WriteLine($"Next round of actions: in {Span(view.Time, round)}.");
+        }
+
+        if (view.Problem.Length > 0)
+        {
+            output.WriteLine($"Problem: {view.Problem}.");
+        }
+
+        output.WriteLine();
+        TextTable.Print(terminal, _titles, [.. view.Servers.Select(server => Row(server, view.Time))]);
+        output.WriteLine();
+        if (view.Events.Count == 0)
+        {
+            output.WriteLine("No events.");
+            return;
+        }
+
+        Columns.Print(output, "", [.. view.Events.Select(told => new[]
+        {
+            $"{Span(told.Time, view.Time)} ago", told.Kind, told.Text,
+        })]);
+    }
+
+    private static string[] Row(ServerView server, DateTimeOffset now) =>
+    [
+        server.Name.Length > 0 ? server.Name : server.ID,
+        server.State,
+        server.Healthy ? "healthy" : "unhealthy",
+        server.StableSince is { } since ? Span(since, now) : "",
+        server.HealthReason,
+        server.Outlook,
+    ];
+
+    // Returns the time between two moments in whole seconds. A moment that should already have passed gives 0.
+    private static string Span(DateTimeOffset from, DateTimeOffset to) =>
+        Duration.Seconds(Math.Max(0, (to - from).Ticks / TimeSpan.TicksPerSecond)).ToString();
+}

@@ -1,0 +1,129 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// <c>raftsim operator raft</c>: lists and removes servers of the Raft configuration. Its texts are those of Nomad's
+/// commands.
+/// </summary>
+internal static class RaftPeerCommands
+{
+    private static readonly string[] _titles = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
+    private static readonly Option<bool> _stale = ApiOptions.Flag("stale", "Reads the server's own copy, even without a leader.");
+    private static readonly Option<string?> _id = ApiOptions.Value("peer-id", "ID", "The id of the server, in place of SERVER.");
+    private static readonly Option<string?> _address = ApiOptions.Value("peer-address", "HOST:PORT",
+        "The Raft address of the server, in place of SERVER.");
+
+    private static readonly Argument<string?> _server = KnownServers.Argument(ArgumentArity.ZeroOrOne);
+
+    /// <summary>Creates the commands.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command list = ApiOptions.AddTo(new Command(
+            "list-peers", "Lists the servers of the Raft configuration.\n\n"
+                + "Examples:\n"
+                + "  raftsim operator raft list-peers\n"
+                + "  raftsim operator raft list-peers -stale -address=http://127.0.0.1:4656") { _stale });
+        list.SetAction((parsed, cancellation) => ListAsync(parsed, terminal, cancellation));
+        Command remove = ApiOptions.AddTo(new Command(
+            "remove-peer", "Removes a server from the Raft configuration.\n\n"
+                + "Examples:\n"
+                + "  raftsim operator raft remove-peer s3\n"
+                + "  raftsim operator raft remove-peer -peer-id=e349749b-3303-3ddf-959c-b5885a0e1f6e")
+        {
+            _server, _id, _address,
+        });
+        remove.SetAction((parsed, cancellation) => RemoveAsync(parsed, terminal, cancellation));
+        Command transfer = ApiOptions.AddTo(
+            new Command("transfer-leadership", "Transfers leadership to another server.\n\nExample:\n  raftsim operator raft "
+                + "transfer-leadership s2") { _server, _id, _address });
+        transfer.SetAction((parsed, cancellation) => TransferAsync(parsed, terminal, cancellation));
+        return new Command("raft", "Inspects and changes the Raft configuration.") { list, remove, transfer };
+    }
+
+    private static async Task<int> ListAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        string path = "/v1/operator/raft/configuration" + (parsed.GetValue(_stale) ? "?stale" : "");
+        JsonObject reply = await client.AskObjectAsync(
+            HttpMethod.Get, path, "Failed to retrieve raft configuration: ", cancellation, "Servers");
+        string[][] rows =
+        [
+            .. reply["Servers"]!.AsArray().Select(server => (string[])
+                [
+                    $"{server!["Node"]}", $"{server["ID"]}", $"{server["Address"]}",
+                    $"{server["Leader"]}" is "true" ? "leader" : "follower", $"{server["Voter"]}", $"{server["RaftProtocol"]}",
+                ])
+                .OrderBy(static row => row[0], StringComparer.Ordinal),
+        ];
+        TextTable.Print(ApiOptions.Show(parsed, terminal), _titles, rows);
+        return 0;
+    }
+
+    private static async Task<int> RemoveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        const string Failure = "Error removing peer: ";
+        string text = Named(parsed, Failure) ?? throw UsageException.Whole(Failure + "Missing peer id required");
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool isId = parsed.GetValue(_id) is not null;
+        ServerLabel? server = null;
+        if (!isId || !IsUuid(text))
+        {
+            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation), toRemove: true);
+            server = isId && choice.IsUnknown ? null : choice.Require(Failure);
+        }
+
+        string id = server?.Id ?? text;
+        await client.AskAsync(
+            HttpMethod.Delete, "/v1/operator/raft/peer?id=" + Uri.EscapeDataString(id), null, Failure, cancellation);
+        terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameAfter(id, text, server)}");
+        return 0;
+    }
+
+    private static async Task<int> TransferAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        const string Failure = "Error transferring leadership to peer: ";
+        string text = Named(parsed, Failure)
+            ?? throw UsageException.Whole(Failure + "an address or id is required for the destination peer");
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool isOption = parsed.GetValue(_server) is null;
+        (string what, string value) = (parsed.GetValue(_id) is null ? "address" : "id", text);
+        ServerLabel? server = null;
+        if (!isOption || !(what is "id" ? IsUuid(text) : text.Contains(':', StringComparison.Ordinal)))
+        {
+            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation));
+            server = isOption && choice.IsUnknown ? null : choice.Require(Failure);
+        }
+
+        if (server is not null)
+        {
+            // Older servers refuse an id that is not a UUID.
+            (what, value) = IsUuid(server.Id) ? ("id", server.Id) : ("address", server.Address);
+        }
+
+        await client.AskAsync(
+            HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{what}={Uri.EscapeDataString(value)}", null, Failure,
+            cancellation);
+        terminal.Out.WriteLine($"Transferred leadership to peer with {what} \"{value}\"{NameAfter(value, text, server)}");
+        return 0;
+    }
+
+    // Nomad's options keep Nomad's answers: a value that fits the option, or that means no server, is sent as it is.
+    private static string? Named(ParseResult parsed, string failure) =>
+        (parsed.GetValue(_server), parsed.GetValue(_id), parsed.GetValue(_address)) switch
+        {
+            (null, not null, not null) => throw UsageException.Whole(failure + "cannot give both an address and id"),
+            (null, var id, var address) => id ?? address,
+            (var server, null, null) => server,
+            _ => throw UsageException.Whole(failure + "cannot give both SERVER and -peer-id or -peer-address"),
+        };
+
+    private static bool IsUuid(string text) => Guid.TryParseExact(text, "D", out _);
+
+    private static string NameAfter(string sent, string typed, ServerLabel? server) =>
+        server is { Name.Length: > 0 } && !sent.Equals(typed, StringComparison.Ordinal) ? $" ({server.Name})" : "";
+}

@@ -1,0 +1,92 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using RaftSim.Cli.Processes;
+
+namespace RaftSim.Cli.Commands.Restart;
+
+/// <summary>The user's command that restarts one server. It shares the input and the outputs of this process.</summary>
+internal sealed class RestartProgram
+{
+    private const string Shell = "/bin/sh";
+    private const string Placeholder = "$1";
+
+    private readonly string _command;
+    private readonly Terminal _terminal;
+
+    // On Unix, the arguments of the shell before the name of the server.
+    private readonly string[] _words;
+
+    /// <summary>Finds the program, so that a wrong name is refused before anything has happened.</summary>
+    public RestartProgram(string command, Terminal terminal)
+    {
+        (_command, _terminal) = (command, terminal);
+
+        // Only a shell can run a script without a #! line.
+        _words = IsLine || OperatingSystem.IsWindows() ? ["-c", command, "raftsim"] : ["-c", "exec \"$@\"", "raftsim", Find()];
+    }
+
+    private bool IsLine => Unquoted.Contains(Placeholder, StringComparison.Ordinal);
+
+    private string Unquoted => _command.Replace("${1}", Placeholder, StringComparison.Ordinal);
+
+    /// <summary>Returns the command for a server, as the user would type it.</summary>
+    public string For(string server) =>
+        IsLine ? Unquoted.Replace(Placeholder, server, StringComparison.Ordinal) : $"{_command} {server}";
+
+    /// <summary>Runs the command. It is never killed, because that could leave a server stopped or half upgraded.</summary>
+    public async Task RunAsync(string server, TimeSpan timeout, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        using Process process = new() { StartInfo = StartOf(server) };
+        process.StartInfo.WorkingDirectory = _terminal.Folder;
+        try
+        {
+            process.Start();
+            await process.WaitForExitAsync(cancellation).WaitAsync(timeout, _terminal.Time, cancellation);
+        }
+        catch (Win32Exception e)
+        {
+            throw new UsageException($"{For(server)} cannot be started: {e.Message}", e);
+        }
+        catch (TimeoutException e)
+        {
+            throw new UsageException(
+                $"{For(server)} did not end within {(Duration)timeout}, and still runs as process {process.Id}", e);
+        }
+
+        if (process.ExitCode != 0)
+        {
+            throw new UsageException($"{For(server)} failed with exit code {process.ExitCode}; check that {server} runs");
+        }
+    }
+
+    // The shell of Windows has no parameters, so the name becomes a part of the line, where it must not act as a command.
+    private ProcessStartInfo StartOf(string server)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return new(Shell, [.. _words, server]);
+        }
+
+        return server.All(static letter => char.IsLetterOrDigit(letter) || letter is '-' or '_' or '.')
+            ? WindowsShell.StartOf(For(server), _terminal)
+            : throw new UsageException($"\"{server}\": on Windows, a name must be letters, digits, '-', '_' and '.'");
+    }
+
+    private static bool IsExecutable(string path) => File.Exists(path) && (OperatingSystem.IsWindows()
+        || (File.GetUnixFileMode(path) & (UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute))
+            != UnixFileMode.None);
+
+    private string Find()
+    {
+        string[] folders = _command.Contains('/', StringComparison.Ordinal) ? [""] : _terminal.Variable("PATH")?.Split(':') ?? [];
+        string here = Path.Combine(_terminal.Folder, _command);
+        return folders.Select(folder => Path.Combine(_terminal.Folder, folder, _command)).FirstOrDefault(IsExecutable)
+            ?? throw new UsageException($"COMMAND \"{_command}\": " + (File.Exists(here), IsExecutable(here)) switch
+            {
+                (_, true) => $"is not in PATH; did you mean \"./{_command}\"?",
+                (true, _) => "must be executable; chmod +x makes it so",
+                _ => $"must be a program, or a line for the shell in single quotes with {Placeholder} for the server's name",
+            });
+    }
+}

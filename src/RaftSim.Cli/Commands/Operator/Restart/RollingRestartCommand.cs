@@ -1,0 +1,90 @@
+using System.CommandLine;
+using RaftSim.Cli.Api;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands.Restart;
+
+/// <summary><c>raftsim operator rolling-restart</c>: reads the command line, and runs a <see cref="RollingRestart"/>.</summary>
+internal static class RollingRestartCommand
+{
+    /// <summary>The option that accepts a cluster which cannot lose a voter.</summary>
+    public const string AllowOutage = "--allow-outage";
+
+    /// <summary>The option that accepts servers with and without TLS.</summary>
+    public const string TlsUpgrade = "--tls-upgrade";
+
+    /// <summary>The option that names servers which are not restarted.</summary>
+    public const string Skip = "--skip";
+
+    private const string Description = "Restarts or upgrades the servers one at a time, the leader last.\n\n"
+        + "A server is restarted only while all are healthy and the cluster can lose it. The next one waits until it has "
+        + "restarted, has caught up and votes again. With access control, this needs a management token.\n\n"
+        + "Examples:\n"
+        + "  raftsim operator rolling-restart -dry-run ./restart\n"
+        + "  raftsim operator rolling-restart 'ssh $1 sudo systemctl restart raftsim'\n"
+        + "  raftsim operator rolling-restart ./restart s1=10.0.0.1:4646 s2=10.0.0.2:4646 s3=10.0.0.3:4646";
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = ApiOptions.AddTo(new("rolling-restart", Description)
+        {
+            new Argument<string>("command")
+            {
+                Description = "Stops one server and starts it again: a program that gets the server's name as its argument, "
+                    + "or a line for the shell with $1 in place of the name.",
+            },
+            new Argument<string[]>("server")
+            {
+                Description = "A server to restart: its name, id or Raft address, optionally followed by =HTTP_ADDRESS. "
+                    + "By default, all servers of the cluster at --address.",
+            },
+            ApiOptions.Flag("dry-run", "Checks the cluster and prints the steps, but changes nothing."),
+            ApiOptions.Value("timeout", "TIME", "The longest wait for the cluster, for COMMAND and for a server, 2m by default."),
+            new Option<string[]>(Skip)
+            {
+                Description = "Servers that are not restarted, such as those that an interrupted run has finished.",
+                HelpName = "LIST",
+            },
+            new Option<bool>(AllowOutage) { Description = "Also restarts one or two voters, although writes pause meanwhile." },
+            new Option<bool>(TlsUpgrade) { Description = "Sends the token unencrypted to servers that have no TLS yet." },
+        });
+        command.SetAction((parsed, _) => RunAsync(parsed, terminal));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal)
+    {
+        TimeSpan timeout = TimeoutOf(parsed.GetValue<string?>("--timeout") ?? "2m");
+        RestartProgram program = new(parsed.GetRequiredValue<string>("command"), terminal);
+        CancellationToken interrupted = terminal.CatchInterruption();
+        using ServerFinder finder = new(parsed, terminal);
+        RollingRestart? run = null;
+        try
+        {
+            IReadOnlyList<RestartServer> servers = await finder.FindAsync(parsed.GetValue<string[]>("server") ?? [], interrupted);
+            IEnumerable<string> skipped = (parsed.GetValue<string[]>(Skip) ?? []).SelectMany(static list => list.Split(','))
+                .Select(word => new ServerChoice(word, servers.Select(static server => server.Label)).Require($"{Skip} ").Name);
+            run = new(servers, skipped, program, terminal, interrupted)
+            {
+                Timeout = timeout,
+                AllowsOutage = parsed.GetValue<bool>(AllowOutage),
+            };
+            await (parsed.GetValue<bool>("--dry-run") ? run.PrintStepsAsync() : run.RunAsync());
+            return 0;
+        }
+        catch (Exception e) when (e is UsageException or OperationCanceledException)
+        {
+            string reason = interrupted.IsCancellationRequested ? "interrupted" : e.Message;
+            throw new UsageException(run is { Current: { } current }
+                ? $"stopped at {current}: {reason}. To continue, repeat the command"
+                    + (run.Finished.Count > 0 ? $" with {Skip} {string.Join(',', run.Finished)}" : "")
+                : $"nothing was restarted: {reason}", e);
+        }
+    }
+
+    private static TimeSpan TimeoutOf(string text) =>
+        Duration.TryParse(text, out Duration timeout, out _) && timeout > Duration.Zero && timeout <= TimeSpan.FromDays(1)
+            ? timeout.ToTimeSpan()
+            : throw new UsageException($"--timeout \"{text}\": must be a positive duration such as 90s or 5m, at most 24h");
+}

@@ -1,0 +1,140 @@
+using System.CommandLine;
+using RaftSim.Cli.Api;
+using RaftSim.Client;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands.Restart;
+
+/// <summary>Finds the servers of a rolling restart and their HTTP addresses, and owns the clients for them.</summary>
+/// <param name="parsed">The command line.</param>
+/// <param name="terminal">The variables and the current folder.</param>
+internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDisposable
+{
+    private readonly List<OperatorClient> _clients = [];
+
+    /// <summary>Returns the servers that the arguments name, or all. Each has confirmed its name at its address.</summary>
+    /// <param name="arguments">SERVER or SERVER=HTTP_ADDRESS.</param>
+    /// <param name="cancellation">Ends the requests.</param>
+    public async Task<IReadOnlyList<RestartServer>> FindAsync(string[] arguments, CancellationToken cancellation)
+    {
+        OperatorClient general = Keep(ApiOptions.Connect(parsed, terminal));
+        await general.ChooseServerAsync(cancellation);
+        bool usesTls = IsSecure(general.Address) || ApiOptions.MentionsTls(parsed, terminal);
+        (string Word, ServerApi? Api)[] named =
+        [
+            .. arguments.Select(argument => argument.Split('=', 2) switch
+            {
+                [var word, var address] when address.Contains("://", StringComparison.Ordinal) => (word, Connect(word, address)),
+                [var word, var address] => (word, Connect(word, (usesTls ? "https://" : "http://") + address, isBare: true)),
+                _ => (argument, (ServerApi?)null),
+            }),
+        ];
+        ServerApi first = Array.Find(named, static one => one.Api is not null).Api ?? WithFallback(general);
+        ServerSelf self = await first.SelfAsync(cancellation);
+        ClusterLook look = await first.LookAsync(cancellation);
+        ServerLabel asked = LabelOf(look.PeerOf(self));
+        ServerLabel[] all = [.. look.Peers.Select(LabelOf)];
+
+        List<RestartServer> servers = [];
+        foreach ((ServerLabel label, ServerApi? given) in named.Length > 0
+            ? named.Select(one => (new ServerChoice(one.Word, all).Require(""), one.Api))
+            : all.Select(static label => (label, (ServerApi?)null)))
+        {
+            RestartServer server = label.Name.Length > 0
+                ? new(label, given ?? (label == asked ? first : await GuessAsync(label)))
+                : throw new UsageException($"the leader has not heard from the server at {label.Address}");
+            await server.SelfAsync(cancellation);
+            servers.Add(servers.Exists(other => other.Label == label)
+                ? throw new UsageException($"{server.Name} must be named only once")
+                : server);
+        }
+
+        return servers;
+
+        ServerLabel LabelOf(RaftPeer peer) => new(peer.Id, peer.Name, peer.Address, self.Region);
+
+        // Servers do not publish their HTTP addresses. Usually the port is as far from the Raft port as on the server that was
+        // asked. Another program may listen there, so it gets no token before it has shown that it knows this cluster.
+        async Task<ServerApi> GuessAsync(ServerLabel peer)
+        {
+            try
+            {
+                string address = AddressBeside(peer.Address, asked.Address, new(first.Address));
+                string[] peers = await Connect(peer.Name, address, isAnonymous: true).PeersAsync(cancellation);
+                return peers.Contains(look.Leader.Address, StringComparer.Ordinal)
+                    ? Connect(peer.Name, address)
+                    : throw new UsageException($"{address} belongs to another cluster");
+            }
+            catch (UsageException e)
+            {
+                throw new UsageException($"{peer.Name}: {e.Message}; if it runs at another address, list all servers, "
+                    + $"and this one as {peer.Name}=HTTP_ADDRESS", e);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _clients.ForEach(static client => client.Dispose());
+
+    private static bool IsSecure(string address) => address.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
+
+    private static string AddressBeside(string raft, string askedRaft, Uri askedHttp) =>
+        Uri.TryCreate("tcp://" + raft, UriKind.Absolute, out Uri? own)
+        && Uri.TryCreate("tcp://" + askedRaft, UriKind.Absolute, out Uri? asked)
+            ? $"{askedHttp.Scheme}://{(string.Equals(own.Host, asked.Host, StringComparison.Ordinal) ? askedHttp : own).Host}"
+                + $":{own.Port - asked.Port + askedHttp.Port}"
+            : throw new UsageException($"its Raft address {raft} has no host and port");
+
+    private ServerApi Connect(string name, string address, bool isBare = false, bool isAnonymous = false) =>
+        WithFallback(Open(name, address, isAnonymous), isBare, isAnonymous);
+
+    // An attacker can make TLS fail, so secrets are sent without it only on request.
+    private ServerApi WithFallback(OperatorClient client, bool isBare = false, bool isAnonymous = false)
+    {
+        const string Option = RollingRestartCommand.TlsUpgrade;
+        bool isMixed = parsed.GetValue<bool>(Option);
+        if (isMixed && !IsSecure(client.Address))
+        {
+            throw new UsageException($"{Option}: needs --ca-cert, and an address with https in place of {client.Address}");
+        }
+
+        bool mayBePlain = IsSecure(client.Address) && (isMixed || (isBare && !client.Servers.Current.HasSecrets));
+        OperatorClient? plain = mayBePlain ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
+        return new(client.Servers.Current, plain?.Servers.Current);
+    }
+
+    private OperatorClient Open(string source, string address, bool isAnonymous)
+    {
+        OperatorClient client = Keep(ApiOptions.Connect(parsed, terminal, source, address));
+        if (isAnonymous)
+        {
+            client.Servers.Current.Anonymize();
+        }
+
+        return client;
+    }
+
+    private OperatorClient Keep(OperatorClient client)
+    {
+        _clients.Add(client);
+        return client;
+    }
+}
+
+/// <summary>A server that a rolling restart can ask.</summary>
+/// <param name="Label">What it was called when the run began.</param>
+/// <param name="Api">Its HTTP API.</param>
+internal sealed record RestartServer(ServerLabel Label, ServerApi Api)
+{
+    /// <summary>Its name, without the region.</summary>
+    public string Name => Label.Name;
+
+    /// <summary>Asks the server about itself, and checks that no other one answers.</summary>
+    public async Task<ServerSelf> SelfAsync(CancellationToken cancellation)
+    {
+        ServerSelf self = await Api.SelfAsync(cancellation);
+        return string.Equals(self.Name, Name, StringComparison.Ordinal)
+            ? self
+            : throw new UsageException($"the server at {Api.Address} is {self.Name}, not {Name}");
+    }
+}

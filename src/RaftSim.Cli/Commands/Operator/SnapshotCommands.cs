@@ -1,0 +1,136 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
+using RaftSim.Runtime;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// <c>raftsim operator snapshot</c>: saves and restores archives of the replicated state. Its texts are those of
+/// Nomad's commands.
+/// </summary>
+internal static class SnapshotCommands
+{
+    private const string Path = "/v1/operator/snapshot";
+    private static readonly Option<bool> _stale = ApiOptions.Flag(
+        "stale", "Saves the target server's own state, even without a leader.");
+
+    private static readonly Option<bool> _redact = ApiOptions.Flag("redact", "Has no effect: the state contains no keys.");
+
+    private static readonly Argument<string[]> _file = new("file") { Arity = ArgumentArity.ZeroOrMore, HelpName = "FILE" };
+
+    /// <summary>Creates the commands.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command save = ApiOptions.AddTo(new Command("save", "Saves the replicated state of a cluster to a file.")
+        {
+            _file, _stale, _redact,
+        });
+        save.SetAction((parsed, cancellation) => SaveAsync(parsed, terminal, cancellation));
+        Command restore = ApiOptions.AddTo(new Command("restore", "Replaces the replicated state of a cluster with a saved one.")
+        {
+            _file,
+        });
+        restore.SetAction((parsed, cancellation) => RestoreAsync(parsed, terminal, cancellation));
+        return new Command("snapshot", "Saves and restores the replicated state.")
+        {
+            save, restore, SnapshotInspection.Create(_file, terminal),
+        };
+    }
+
+    /// <summary>Returns the path in the only argument.</summary>
+    public static string FileOf(ParseResult parsed, Terminal terminal) => parsed.GetValue(_file) is [var file]
+        ? OptionFile.PathOf(file, terminal.Folder)
+        : throw UsageException.Whole("This command takes one argument: <filename>");
+
+    private static async Task<int> SaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        const string Failure = "Failed to get snapshot file: ";
+        string[] files = parsed.GetValue(_file) ?? [];
+        if (files.Length > 1)
+        {
+            throw UsageException.Whole("This command takes either no arguments or one: <filename>");
+        }
+
+        string name = files.Length == 1 ? files[0] : DefaultName(terminal.Time.GetLocalNow());
+        string file = OptionFile.PathOf(name, terminal.Folder);
+        if (System.IO.Path.Exists(file))
+        {
+            throw UsageException.Whole($"Destination file already exists: \"{name}\"");
+        }
+
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        await client.ChooseServerAsync(cancellation);
+        string unfinished = file + ".tmp";
+        bool isComplete = false;
+        try
+        {
+            await using (FileStream target = PrivateFiles.Create(unfinished))
+            {
+                using TransferProgress progress = new(ApiOptions.Show(parsed, terminal));
+                SnapshotDownload download = new(target, client.Address, terminal, progress);
+                await client.TransferAsync(
+                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, Failure,
+                    reply => download.ReceiveAsync(reply, cancellation), cancellation);
+            }
+
+            File.Move(unfinished, file, overwrite: false);
+            FileSync.SyncFolder(System.IO.Path.GetDirectoryName(file)!);
+            isComplete = true;
+        }
+        finally
+        {
+            if (!isComplete)
+            {
+                File.Delete(unfinished);
+            }
+        }
+
+        terminal.Out.WriteLine($"State file written to {name}");
+        return 0;
+    }
+
+    // Like Nomad, writes a day of one digit without a leading zero.
+    private static string DefaultName(DateTimeOffset now) => string.Create(
+        CultureInfo.InvariantCulture, $"nomad-state-{now:yyyyMM}{now.Day}-{now.ToUnixTimeSeconds()}.snap");
+
+    private static async Task<int> RestoreAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        await client.ChooseServerAsync(cancellation);
+        await using FileStream archive = Open(FileOf(parsed, terminal));
+        using (TransferProgress progress = new(ApiOptions.Show(parsed, terminal)))
+        {
+            await client.TransferAsync(
+                Path, progress.Follow("Uploading", archive), "Failed to get restore snapshot: ",
+                reply => FollowAsync(reply, progress, cancellation), cancellation);
+        }
+
+        terminal.Out.WriteLine("Snapshot Restored");
+        return 0;
+    }
+
+    // Nomad and earlier releases answer only when they have finished.
+    private static async Task<string?> FollowAsync(
+        HttpResponseMessage reply, TransferProgress progress, CancellationToken cancellation)
+    {
+        SnapshotFrames frames = new(await reply.Content.ReadAsStreamAsync(cancellation));
+        return OperatorClient.HasFrames(reply)
+            ? await frames.ReadAsync(take: null, (sent, all) => progress.Report("Restoring", sent, all), cancellation)
+            : null;
+    }
+
+    /// <summary>Opens an archive.</summary>
+    public static FileStream Open(string file)
+    {
+        try
+        {
+            return File.OpenRead(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw UsageException.Whole($"Error opening snapshot file: {e.Message}");
+        }
+    }
+}

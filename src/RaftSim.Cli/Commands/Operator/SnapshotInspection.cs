@@ -1,0 +1,96 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
+using RaftSim.Runtime;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary><c>raftsim operator snapshot inspect</c>: shows the contents of an archive without contacting a server.</summary>
+internal static class SnapshotInspection
+{
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
+    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, IndentSize = 4, NewLine = "\n" };
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Argument<string[]> file, Terminal terminal)
+    {
+        Command command = new("inspect", "Shows the contents of a saved state, without contacting a server.") { file, _json };
+        command.SetAction((parsed, cancellation) => InspectAsync(parsed, terminal, cancellation));
+        return command;
+    }
+
+    private static async Task<int> InspectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        await using FileStream archive = SnapshotCommands.Open(SnapshotCommands.FileOf(parsed, terminal));
+        ArchiveMeta meta;
+        try
+        {
+            using TransferProgress progress = new(terminal);
+            meta = await SnapshotArchive.ReadAsync(progress.Follow("Checking", archive), Stream.Null, cancellation);
+        }
+        catch (InvalidDataException e)
+        {
+            throw UsageException.Whole($"Error inspecting snapshot: {e.Message}");
+        }
+
+        ArchiveContents contents = meta.Contents;
+        Part[] parts =
+        [
+            .. new Part[]
+            {
+                new("ClusterState", contents.ClusterBytes, 1),
+                new("Session", contents.SessionBytes, contents.Sessions),
+                new("StateMachine", contents.MachineBytes, 1),
+            }
+            .OrderByDescending(static part => part.Sum).ThenBy(static part => part.Name, StringComparer.Ordinal),
+        ];
+        if (parsed.GetValue(_json))
+        {
+            terminal.Out.WriteLine(JsonSerializer.Serialize(new { Meta = meta, Stats = parts }, _indented));
+            return 0;
+        }
+
+        Columns.Print(terminal.Out, "",
+        [
+            ["Created", meta.Created?.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? ""],
+            ["ID", meta.ID],
+            ["Size", SizeOf(meta.Size)],
+            ["Index", NumberOf(meta.Index)],
+            ["Term", NumberOf(meta.Term)],
+            ["Version", NumberOf((ulong)meta.Version)],
+            ["StateMachine", meta.StateMachine],
+        ]);
+        terminal.Out.WriteLine();
+        string[] line = ["----", "-----", "----"];
+        Columns.Print(terminal.Out, "",
+        [
+            ["Type", "Count", "Size"],
+            line,
+            .. parts.Select(static part => (string[])[part.Name, NumberOf((ulong)part.Count), SizeOf(part.Sum)]),
+            line,
+            ["Total", "-", SizeOf(parts.Sum(static part => part.Sum))],
+        ]);
+        return 0;
+    }
+
+    private static string NumberOf(ulong value) => value.ToString(CultureInfo.InvariantCulture);
+
+    // Uses Nomad's format: 512B, 1.5KB, 2MB.
+    private static string SizeOf(long bytes)
+    {
+        string[] units = ["B", "KB", "MB", "GB"];
+        int unit = 0;
+        double size = bytes;
+        while (size >= 1024 && unit < units.Length - 1)
+        {
+            size /= 1024;
+            unit++;
+        }
+
+        return size.ToString("0.#", CultureInfo.InvariantCulture) + units[unit];
+    }
+
+    private sealed record Part(string Name, long Sum, int Count);
+}

@@ -1,0 +1,116 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using RaftSim.Cli.Api;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// <c>raftsim server join</c>, <c>force-leave</c> and <c>leave</c>. Their texts are those of Nomad's commands, except
+/// for the last one, which uses Consul's.
+/// </summary>
+internal static class JoinAndLeaveCommands
+{
+    private static readonly Argument<string[]> _addresses = new("address")
+    {
+        Description = "The Raft address of a server, HOST:PORT, or the name or id of one that 'server members' lists.",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    private static readonly Argument<string?> _node = KnownServers.Argument(ArgumentArity.ExactlyOne);
+
+    private static readonly Option<bool> _prune =
+        ApiOptions.Flag("prune", "Has no effect; accepted for compatibility with Nomad.");
+
+    /// <summary>Creates the commands.</summary>
+    public static IEnumerable<Command> Create(Terminal terminal)
+    {
+        Command join = ApiOptions.AddTo(new Command(
+            "join", "Joins the target server and the servers at the given addresses into one cluster.\n\nExamples:\n  raftsim "
+                + "server join 127.0.0.1:4677") { _addresses });
+        join.SetAction((parsed, cancellation) => JoinAsync(parsed, terminal, cancellation));
+        Command force = ApiOptions.AddTo(new Command(
+            "force-leave",
+                "Removes a failed server from the cluster.\n\nExamples:\n  raftsim server force-leave s4") { _node, _prune });
+        force.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
+        Command leave = ApiOptions.AddTo(new Command(
+            "leave", "Makes the target server leave its cluster permanently and stop.\n\nExamples:\n  raftsim server leave "
+                + "--address http://127.0.0.1:4676"));
+        leave.SetAction((parsed, cancellation) => LeaveAsync(parsed, terminal, cancellation));
+        return [join, force, leave];
+    }
+
+    private static async Task<int> JoinAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        const string Failure = "Error joining: ";
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        string[] given = parsed.GetValue(_addresses)!;
+        var members = Array.TrueForAll(given, HasPort) ? [] : await KnownServers.MembersAsync(client, Failure, cancellation);
+        string query = string.Join('&', given.Select(text => "address=" + Uri.EscapeDataString(AddressOf(text))));
+        JsonObject reply = await client.AskObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
+        string error = $"{reply["error"]}";
+        if (error.Length > 0)
+        {
+            throw UsageException.Whole(Failure + error);
+        }
+
+        terminal.Out.WriteLine($"Joined {reply["num_joined"]} servers successfully");
+        string warning = $"{reply["warning"]}";
+        if (warning.Length > 0)
+        {
+            terminal.Error.WriteLine($"Warning: {warning}");
+        }
+
+        return 0;
+
+        static bool HasPort(string text) => text.Contains(':', StringComparison.Ordinal);
+
+        // For Nomad, a word that means no member is a host name.
+        string AddressOf(string text)
+        {
+            ServerChoice choice = new(text, members.Select(KnownServers.LabelOf));
+            return HasPort(text) || choice.IsUnknown
+                ? text
+                : members.First(one => KnownServers.LabelOf(one) == choice.Require(Failure)).JoinAddress;
+        }
+    }
+
+    private static async Task<int> ForceLeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        string node = parsed.GetValue(_node)!;
+        string failure = $"Error force-leaving server {node}: ";
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        ServerLabel[] members =
+            [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(KnownServers.LabelOf)];
+        ServerChoice choice = new(node, members);
+        if (!choice.IsUnknown)
+        {
+            // Nomad and older servers know only the member name.
+            ServerLabel server = choice.Require(failure);
+            node = new ServerChoice(server.Node, members).Server == server ? server.Node : server.Id;
+        }
+
+        await client.AskAsync(
+            HttpMethod.Put,
+            $"/v1/agent/force-leave?node={Uri.EscapeDataString(node)}" + (parsed.GetValue(_prune) ? "&prune=1" : ""),
+            null,
+            failure,
+            cancellation);
+
+        // As in Nomad, this is no error: a script may repeat the command after the server has gone.
+        if (choice.IsUnknown && members.Length > 0)
+        {
+            terminal.Error.WriteLine($"Warning: {CommandLine.LineOf(choice.Problem)}");
+        }
+
+        return 0;
+    }
+
+    private static async Task<int> LeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        using OperatorClient client = ApiOptions.ConnectToOne(parsed, terminal, "leaves");
+        await client.AskAsync(HttpMethod.Put, "/v1/agent/leave", null, "Error leaving: ", cancellation);
+        terminal.Out.WriteLine("Graceful leave complete");
+        return 0;
+    }
+}

@@ -1,0 +1,90 @@
+using System.CommandLine;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
+using RaftSim.Client;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// <c>raftsim server members</c>: lists the servers that the queried server knows. Its texts are those of Nomad's
+/// command.
+/// </summary>
+internal static class MembersCommand
+{
+    private static readonly string[] _titles =
+        ["Name", "Address", "Port", "Status", "Leader", "Raft Version", "Build", "Datacenter", "Region"];
+
+    private static readonly Option<bool> _verbose = new("--verbose", "--detailed")
+    {
+        Description = "Also prints the protocol and the tags.",
+        Arity = ArgumentArity.Zero,
+    };
+
+    private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = ApiOptions.AddTo(new Command(
+            "members", "Lists the servers of a running cluster.\n\n"
+                + "Examples:\n"
+                + "  raftsim server members\n"
+                + "  raftsim server members -verbose -address=http://127.0.0.1:4656") { _verbose, _json });
+        command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
+    {
+        const string Failure = "Error querying servers: ";
+        using OperatorClient client = ApiOptions.Connect(parsed, terminal);
+        bool showsHint = ApiOptions.Switch(terminal, "NOMAD_CLI_SHOW_HINTS");
+        if (parsed.GetValue(_json))
+        {
+            terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, MemberList.Path, null, Failure, cancellation));
+            return 0;
+        }
+
+        MemberList list = await client.ReadAsync(MemberList.Path, MemberList.Read, Failure, cancellation);
+        string leader = "";
+        UsageException? unknown = null;
+        try
+        {
+            leader = $"{await client.AskJsonAsync(HttpMethod.Get, "/v1/status/leader", null, "", cancellation)}";
+        }
+        catch (UsageException e)
+        {
+            unknown = e;
+        }
+
+        bool isVerbose = parsed.GetValue(_verbose);
+        string[][] rows =
+        [
+            .. list.Members.Select(member => RowOf(member, leader, isVerbose))
+                .OrderBy(static row => row[0], StringComparer.Ordinal),
+        ];
+        TextTable.Print(
+            ApiOptions.Show(parsed, terminal), isVerbose ? [.. _titles, "Protocol", "Tags"] : _titles, rows);
+        if (showsHint)
+        {
+            terminal.Error.WriteLine($"==> View and manage the servers in the Web UI: {client.Address}/ui/");
+        }
+
+        return unknown is null
+            ? 0
+            : throw UsageException.Whole($"Error determining leaders: {unknown.Message}");
+    }
+
+    private static string[] RowOf(ClusterMember member, string leader, bool isVerbose)
+    {
+        string[] row =
+        [
+            member.Name, member.Host, member.Port, member.Status,
+            string.Equals(member.RaftAddress, leader, StringComparison.Ordinal) ? "true" : "false", member.Tag("raft_vsn"),
+            member.Tag("build"), member.Tag("dc"), member.Tag("region"),
+        ];
+        return isVerbose
+            ? [.. row, member.Protocol, string.Join(',', member.Tags.Select(static tag => $"{tag.Key}={tag.Value}"))]
+            : row;
+    }
+}

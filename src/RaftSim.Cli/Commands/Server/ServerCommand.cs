@@ -1,0 +1,88 @@
+using System.CommandLine;
+using System.Net;
+using Microsoft.Extensions.Logging;
+using RaftSim.Cli.Hosting;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
+using RaftSim.Runtime;
+using RaftSim.Variables;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary><c>raftsim server</c>: runs one server in this process.</summary>
+internal static class ServerCommand
+{
+    /// <summary>The name of the command.</summary>
+    public const string Name = "server";
+
+    // Far longer than a write takes if there is a leader.
+    private static readonly TimeSpan _answeredWithin = TimeSpan.FromSeconds(1);
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = new(Name, "Runs one server; or lists, joins and removes the members of a running cluster.\n\n"
+            + "A server runs until Ctrl+C. Give every server the same --peers: once they have all "
+            + "reached each other, they form the cluster. Or add a server to a running cluster with --join.\n\n"
+            + "Examples:\n"
+            + "  raftsim server --name s1 --ephemeral\n"
+            + "  raftsim server --name s1 --data-dir s1 --http 127.0.0.1:4646 --rpc 127.0.0.1:4647 --peers "
+            + "s1=127.0.0.1:4647,s2=127.0.0.1:4657,s3=127.0.0.1:4667\n"
+            + "  raftsim server --name s4 --data-dir s4 --http 127.0.0.1:4676 --rpc 127.0.0.1:4677 --join 127.0.0.1:4647");
+        command.Add(MembersCommand.Create(terminal));
+        foreach (Command other in JoinAndLeaveCommands.Create(terminal))
+        {
+            command.Add(other);
+        }
+
+        SettingOptions options = new(command, KnownSettings.OfServer);
+        command.SetAction((parsed, _) => ServerOutput.RunAsync(
+            terminal, own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
+    {
+        string[] directories = !values.Flag(KnownSettings.Ephemeral) && values.TextOrNull(KnownSettings.DataDir) is { } given
+            ? [OptionFile.PathOf(given, terminal.Folder)]
+            : [];
+        string engine = ServerSettings.EngineOf(values, directories);
+        RaftServerOptions options = ServerSettings.OfServer(values, engine);
+        options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.Folder);
+        using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal);
+        using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
+        (options.Certificates, options.SystemTime) = (certificates, terminal.Time);
+        IPEndPoint http = ServerSettings.EndPoint(values, KnownSettings.Http);
+        using IDisposable? export = MetricsExport.Start(values, terminal);
+        await using ServerHost server = new(options, new VariableStore(), loggers: loggers);
+        EventLines events = new(terminal);
+        using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, raised));
+        AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());
+        await using WebServers webs = new(certificates, access);
+        await webs.StartAsync(server, http.ToString(), values, terminal);
+
+        // The server takes requests while it reads its folder, which can take long.
+        Task started = server.StartAsync(reload.Interrupted);
+        webs.Admit();
+        await started;
+        AddressTable.Print(terminal,
+        [
+            new AddressRow(
+                server.Name, $"{webs.Scheme}://{webs.Addresses[0]}", server.Address.Value, options.DataFolder ?? "memory"),
+        ]);
+        terminal.Out.WriteLine($"Engine: {engine}");
+        TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
+        events.Begin();
+        reload.Begin(server.Name, events, certificates, access);
+        _ = IgnoredSettings.WarnOfStoredAsync(values, server, terminal.Time, reload.Interrupted);
+        await Ending.WaitAsync(server.Completion, reload.Interrupted);
+
+        // The port closes first, so that clients turn to another server: this one would refuse their requests while it
+        // stops. Requests that are still waiting then are answered once it has stopped.
+        Task answered = webs.StopAsync();
+        await answered.WaitAsync(_answeredWithin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await server.StopAsync(CancellationToken.None);
+        await answered;
+        return 0;
+    }
+}

@@ -1,0 +1,274 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Campaigns;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Processes;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// <c>raftsim simulate</c>: runs a cluster in virtual time from a seed. Prints the seed, the verdict, the command that
+/// repeats the run, statistics, and finally the trace hash. Exits with 1 if a promise was broken.
+/// </summary>
+public static class SimulateCommand
+{
+    private static readonly Option<string?> _seed = new("--seed")
+    {
+        Description = "The seed, 0 to 18446744073709551615. The same seed gives the same run.",
+        HelpName = "N",
+    };
+
+    private static readonly Option<string?> _seeds = new("--seeds")
+    {
+        Description = "A range of seeds, both ends included, run one after the other on every core; stops at a failure.",
+        HelpName = "A..B",
+    };
+
+    private static readonly Option<string?> _servers = new("--servers")
+    {
+        Description = "How many servers, 1 to 1000. Default: chosen by the seed, mostly 3 to 5.",
+        HelpName = "N",
+    };
+
+    private static readonly Option<string?> _zones = new("--zones")
+    {
+        Description = "How many redundancy zones the servers have, 0 to 100, with read replicas and late-joining servers chosen "
+            + "by the seed; 0 disables all three. Default: chosen by the seed.",
+        HelpName = "N",
+    };
+
+    private static readonly Option<string?> _duration = new("--duration")
+    {
+        Description =
+            "How long faults are injected, in virtual time, such as 90s or 10m; the world then has to recover. Default: 60s.",
+        HelpName = "TIME",
+    };
+
+    private static readonly Option<string?> _faults = new("--faults")
+    {
+        Description = "The faults to inject: all (default), none, or names separated by commas, such as drop,crash,partition. "
+            + $"The faults are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
+        HelpName = "LIST",
+    };
+
+    private static readonly Option<bool> _variables = new("--variables")
+    {
+        Description = "Lets the servers keep variables. Callers write them and compete for locks, and their answers are checked.",
+    };
+
+    private static readonly Option<string?> _trace = new("--trace")
+    {
+        Description = "Writes everything that happens to a file, line by line. Only with --seed or --scenario.",
+        HelpName = "FILE",
+    };
+
+    private static readonly Option<string?> _html = new("--html")
+    {
+        Description = "Writes a page that shows the run on a timeline: roles, messages, faults, requests. It is a single HTML "
+            + "file. Use with --seed or --scenario; with --seeds and --shrink it shows the failing seed.",
+        HelpName = "FILE",
+    };
+
+    private static readonly Option<bool> _twice = new("--twice")
+    {
+        Description = "Runs every world a second time, in the same process, and fails if the two runs differ.",
+    };
+
+    private static readonly Option<string[]> _require = new("--require")
+    {
+        Description = "A time limit, such as 'commands p99 <= 200ms', 'failovers max <= 5s' or 'standstill max <= 5s'; with "
+            + "--seeds it applies to all worlds together. Can be repeated.",
+        HelpName = "BOUND",
+    };
+
+    private static readonly Option<string?> _hashes = new("--hashes")
+    {
+        Description =
+            "Writes the trace hash of every seed to a file, one per line, for comparison with another build. Only with --seeds.",
+        HelpName = "FILE",
+    };
+
+    private static readonly Option<string?> _shard = new("--shard")
+    {
+        Description = "Runs shard I of N of --seeds; I starts at 0, like the job indexes of Kubernetes and Nomad.",
+        HelpName = "I/N",
+    };
+
+    private static readonly Option<string?> _results = new("--results")
+    {
+        Description = "Writes the results of --seeds to a file for 'simulate merge'. Does not stop at a failure: the "
+            + "file records all failures.",
+        HelpName = "FILE",
+    };
+
+    private static readonly Option<string?> _scenario = new("--scenario")
+    {
+        Description = "Runs a scenario file, which defines the world, the events and the expectations (docs/WHAT_IF.md).",
+        HelpName = "FILE",
+    };
+
+    private static readonly Option<string?> _shrink = new("--shrink")
+    {
+        Description = "Reduces a failing run to the few decisions that matter, and writes them to a folder: as a scenario, a C# "
+            + "test, a trace and a timeline page.",
+        HelpName = "FOLDER",
+    };
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Command command = new("simulate", "Runs a cluster in virtual time, with faults, from a seed.\n\n"
+            + "Examples:\n"
+            + "  raftsim simulate --seed 42 --html run.html\n"
+            + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition\n"
+            + "  raftsim simulate --seed 7 --duration 10m --shrink failure")
+        {
+            _seed, _seeds, _servers, _zones, _duration, _faults, _variables, _trace, _html, _scenario, _shrink, _twice,
+            _require, _hashes, _shard, _results, MergeCommand.Create(terminal),
+        };
+        command.SetAction(result => Run(
+            new SimulateArguments(
+                result.GetValue(_seed),
+                result.GetValue(_seeds),
+                result.GetValue(_servers),
+                result.GetValue(_zones),
+                result.GetValue(_duration),
+                result.GetValue(_faults),
+                result.GetValue(_trace),
+                result.GetValue(_scenario),
+                result.GetValue(_html),
+                result.GetValue(_shrink),
+                result.GetValue(_twice),
+                result.GetValue(_require) ?? [],
+                result.GetValue(_hashes),
+                result.GetValue(_shard),
+                result.GetValue(_results),
+                result.GetValue(_variables)),
+            terminal));
+        return command;
+    }
+
+    private static int Run(SimulateArguments arguments, Terminal terminal)
+    {
+        if (!arguments.TryRead(out SimulationRequest request, out string error))
+        {
+            throw new UsageException(error);
+        }
+
+        CampaignMemory.Use(request, terminal);
+        ShrinkFolder.Make(request.ShrinkFolder, terminal);
+        if (arguments.Scenario is { } file)
+        {
+            return RunScenario(file, request, terminal);
+        }
+
+        // A range with one seed is still a range, because the options decide what is printed.
+        return request.IsRange ? RunRange(request, terminal) : RunOne(request, terminal);
+    }
+
+    private static int RunRange(SimulationRequest request, Terminal terminal)
+    {
+        TimelinePage.Require(request.HtmlFile, terminal);
+        using TextWriter? hashes = Open("--hashes", request.HashFile, terminal);
+        return new SeedRange(request, hashes, terminal).Run();
+    }
+
+    private static int RunOne(SimulationRequest request, Terminal terminal)
+    {
+        using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
+        using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
+        TellSeed(request.First, terminal);
+        SimWorld world = request.World(request.First, trace);
+        page?.Watch(world);
+        LoneWorld lone = new(
+            world,
+            watch => request.Run(world, watch),
+            ThisProgram.With(request.Describe(request.First)),
+            request.Scenario);
+        return RunAlone(lone, request, page, terminal);
+    }
+
+    private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
+    {
+        string text = OptionFile.Use("--scenario", file, terminal.Folder, File.ReadAllText);
+        if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? mistake))
+        {
+            throw new UsageException($"--scenario {file}: {WhatIfQuestion.Describe(mistake!)}");
+        }
+
+        if (scenario.Cluster.Product != Product.RaftSim)
+        {
+            throw new UsageException($"--scenario {file}: product {scenario.Cluster.Product.Word()}: simulate tests only "
+                + $"RaftSim's servers; use {ThisProgram.With($"what-if {ThisProgram.Quote(file)}")}");
+        }
+
+        using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
+        using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
+        TellSeed(scenario.Seed, terminal);
+        SimWorld world = scenario.World(trace, adjust: request.Adjust);
+        page?.Watch(world);
+        string replay = ShrinkFolder.Replay(file, request);
+        LoneWorld lone = new(
+            world, _ => world.Run(scenario.Duration) with { ReplayCommand = replay }, replay, _ => scenario);
+        return RunAlone(lone, request, page, terminal);
+    }
+
+    // Prints the seed before anything runs, so that it is known if the process dies.
+    private static void TellSeed(ulong seed, Terminal terminal)
+    {
+        terminal.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}"));
+        terminal.Out.Flush();
+    }
+
+    private static int RunAlone(LoneWorld lone, SimulationRequest request, TimelinePage? page, Terminal terminal)
+    {
+        SimWorld running = lone.World;
+        SimulationResult? result;
+        try
+        {
+            result = LoneRun.Run(lone.World, watch => lone.Run(watch + (other => running = other)), lone.Replay, terminal);
+        }
+        catch (OperationCanceledException)
+        {
+            page?.WriteSoFar(lone.World.Result);
+            terminal.Out.WriteLine(lone.World.Result.Figures);
+            terminal.Error.WriteLine($"interrupted after {running.Now.Rounded()} of virtual time"
+                + (running == lone.World ? ": the run is incomplete" : " of the second run, which is incomplete"));
+            return 1;
+        }
+
+        page?.Write(result);
+        return Conclude(request, result, lone.Scenario, terminal);
+    }
+
+    private static int Conclude(
+        SimulationRequest request, SimulationResult? result, Func<SimulationResult, SimScenario> scenario, Terminal terminal)
+    {
+        if (result is null)
+        {
+            return 1;
+        }
+
+        VerdictText.Print(terminal, result.ToString());
+        ShrinkFolder.Fill(request, scenario(result), result, terminal);
+        terminal.Out.WriteLine($"trace {result.TraceHash:x32}");
+        return result.Violation is null ? 0 : 1;
+    }
+
+    // A world with a function that runs it, the command that runs it again, and its scenario. The function calls its
+    // argument with every further world that it runs afterwards.
+    private sealed record LoneWorld(
+        SimWorld World,
+        Func<Action<SimWorld>, SimulationResult> Run,
+        string Replay,
+        Func<SimulationResult, SimScenario> Scenario);
+
+    // If a world hangs, another thread flushes what this writer still has in memory.
+    private static TextWriter? Open(string option, string? file, Terminal terminal) => file is null
+        ? null
+        : OptionFile.Use(
+            option, file, terminal.Folder, path => TextWriter.Synchronized(new StreamWriter(path) { NewLine = "\n" }));
+}

@@ -1,0 +1,96 @@
+using RaftSim.Cli.Processes;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Recording;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary>
+/// The file with the page that shows a run. It is opened before anything runs, so that a wrong path is reported at
+/// once.
+/// </summary>
+internal sealed class TimelinePage : IDisposable
+{
+    private readonly string _file;
+    private readonly StreamWriter _writer;
+    private readonly Terminal _terminal;
+    private readonly RunRecord _record = new();
+
+    private TimelinePage(string file, StreamWriter writer, Terminal terminal)
+    {
+        _file = file;
+        _writer = writer;
+        _terminal = terminal;
+    }
+
+    /// <summary>Opens the file; returns null if none was requested.</summary>
+    public static TimelinePage? Open(string? file, Terminal terminal) => file is null
+        ? null
+        : OptionFile.Use("--html", file, terminal.Folder, path => new TimelinePage(file, new StreamWriter(path), terminal));
+
+    /// <summary>
+    /// Checks whether a file can be written that may never be needed. Throws the same error as <see cref="Open"/>, and
+    /// leaves no new file behind.
+    /// </summary>
+    public static void Require(string? file, Terminal terminal)
+    {
+        try
+        {
+            if (file is not null)
+            {
+                string path = OptionFile.PathOf(file, terminal.Folder);
+                bool isThere = File.Exists(path);
+                File.Open(path, FileMode.Append).Dispose();
+                if (!isThere)
+                {
+                    File.Delete(path);
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new UsageException($"--html {file}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Starts to record a world.</summary>
+    public void Watch(SimWorld world) => world.Record = _record;
+
+    /// <summary>Writes the page. A world that hangs has no result and cannot be shown, because it is still running.</summary>
+    /// <param name="result">The result of the run.</param>
+    /// <param name="lead">HTML to show above the timeline.</param>
+    public void Write(SimulationResult? result, string lead = "")
+    {
+        if (result is null)
+        {
+            _writer.WriteLine("<!doctype html>\n<title>RaftSim: a run that hangs</title>");
+            _writer.WriteLine("<p>A step of this run did not finish, so the run cannot be shown. A trace (<code>--trace</code>) "
+                + "shows what led up to it.</p>");
+            return;
+        }
+
+        _record.Result = result;
+        PageWriter.Write(_record, _writer, lead);
+        if (_record.KeptFrom > Duration.Zero)
+        {
+            _terminal.Error.WriteLine(
+                $"--html {_file}: the run is too long for one page: events before {_record.KeptFrom.Rounded()} are omitted");
+        }
+    }
+
+    /// <summary>Writes the page of an interrupted run.</summary>
+    public void WriteSoFar(SimulationResult result)
+    {
+        _record.IsWhole = false;
+        Write(result);
+    }
+
+    /// <summary>Runs the world of a seed again and writes its page.</summary>
+    public void Repeat(SimulationRequest request, ulong seed)
+    {
+        SimWorld world = request.World(seed);
+        Watch(world);
+        Write(ThisProgram.NameIn(world.Run(request.Duration)));
+    }
+
+    public void Dispose() => _writer.Dispose();
+}

@@ -1,0 +1,71 @@
+using System.Globalization;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Storage;
+
+namespace RaftSim.Cli.Commands;
+
+/// <summary><c>raftsim storage inspect</c>: shows the contents of a data folder.</summary>
+internal static class StorageInspection
+{
+    /// <summary>Runs the command.</summary>
+    public static int Run(StoredLog log, string? entries, bool asJson, Terminal terminal)
+    {
+        (ulong First, ulong Last)? range = entries is null ? null : RangeOf(entries);
+        using DataFolder folder = log.OpenToRead();
+        (LogReading reading, LogContents contents) = log.Read(folder);
+        IReadOnlyList<LogEntry>? listed = range is { } wanted ? Listed(reading, wanted, entries!) : null;
+        StoredLogView view = new(log, reading, contents, listed);
+        if (asJson)
+        {
+            terminal.Out.WriteLine(StoredLogJson.Of(view));
+        }
+        else
+        {
+            StoredLogText.Print(view, terminal.Out);
+        }
+
+        return 0;
+    }
+
+    private static (ulong First, ulong Last) RangeOf(string text)
+    {
+        string[] ends = text.Split("..");
+        return ends.Length == 2
+            && TryRead(ends[0], out ulong first)
+            && TryRead(ends[1], out ulong last)
+            && first <= last
+            ? (first, last)
+            : throw new UsageException(
+                $"--entries \"{text}\": must be A..B, two indexes of at least 1, the smaller one first");
+
+        static bool TryRead(string end, out ulong index) =>
+            ulong.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out index) && index > 0;
+    }
+
+    private static List<LogEntry> Listed(LogReading reading, (ulong First, ulong Last) range, string text)
+    {
+        List<LogEntry> listed = [];
+        reading.ForEachEntry(
+            entry => listed.AddRange(entry.Index.Value >= range.First && entry.Index.Value <= range.Last ? [entry] : []));
+        (LogIndex start, LogIndex last) = (reading.State.LogStart.Index, reading.State.LastIndex);
+        return listed.Count > 0 ? listed : throw new UsageException(start == last
+            ? $"--entries \"{text}\": the log has no entries"
+            : $"--entries \"{text}\": the log contains entries {start.Next} to {last}");
+    }
+}
+
+/// <summary>The parts of a log that are shown.</summary>
+/// <param name="Log">The log.</param>
+/// <param name="Reading">The segments, snapshot and state that were read.</param>
+/// <param name="Contents">The meaning of what was read.</param>
+/// <param name="Listed">The entries to list, or <see langword="null"/> if none were requested.</param>
+internal sealed record StoredLogView(
+    StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)
+{
+    /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
+    public LogIndex First => Reading.State.LogStart.Index is var start && start < Reading.State.LastIndex ? start.Next : default;
+
+    /// <summary>The index of the last entry in the log or in the snapshot, or 0 if both are empty.</summary>
+    public LogIndex Last => Contents.Last.Index;
+}

@@ -1,0 +1,101 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
+using RaftSim.Cli.Settings;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Hosting;
+
+/// <summary>
+/// Sends the metrics of the servers of this process to an OpenTelemetry collector. Source: OpenTelemetry's specification,
+/// "Environment Variable Specification" and "OpenTelemetry Protocol Exporter".
+/// </summary>
+internal static class MetricsExport
+{
+    private const string General = "OTEL_EXPORTER_OTLP_";
+    private const string ForMetrics = General + "METRICS_";
+    private const string Endpoint = "ENDPOINT";
+    private const string Exporter = "OTEL_METRICS_EXPORTER";
+    private const string Rule = "must be a URL such as http://collector:4317";
+
+    /// <summary>
+    /// Starts the export if <c>--otlp</c> or OpenTelemetry's own variables ask for it. The export ends when the result is
+    /// disposed. Throws <see cref="UsageException"/> if the name of the collector is not a URL.
+    /// </summary>
+    public static IDisposable? Start(SettingValues values, Terminal terminal)
+    {
+        // An empty variable counts as one that is not set.
+        Dictionary<string, string?> variables = terminal.Environment
+            .Where(static one => one.Key.StartsWith("OTEL_", StringComparison.Ordinal) && one.Value.Length > 0)
+            .ToDictionary(static one => one.Key, static string? (one) => one.Value, StringComparer.Ordinal);
+        if (values.TextOrNull(KnownSettings.Otlp) is { } given)
+        {
+            variables[General + Endpoint] = IsUrl(given) ? given : throw values.Wrong(KnownSettings.Otlp, Rule);
+            variables.Remove(ForMetrics + Endpoint);
+        }
+        else if (!IsAskedFor(variables, terminal))
+        {
+            return null;
+        }
+
+        string name = variables.ContainsKey(ForMetrics + Endpoint) ? ForMetrics + Endpoint : General + Endpoint;
+        return variables.GetValueOrDefault(name) is { } url && !IsUrl(url)
+            ? throw new UsageException($"{name} {GoText.Quote(url)}: {Rule}")
+            : Export(variables, terminal);
+    }
+
+    private static bool IsAskedFor(Dictionary<string, string?> variables, Terminal terminal)
+    {
+        if (variables.GetValueOrDefault(Exporter) is not { } list)
+        {
+            return variables.ContainsKey(General + Endpoint) || variables.ContainsKey(ForMetrics + Endpoint);
+        }
+
+        string[] exporters = list.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries);
+        foreach (string other in exporters.Where(static exporter => exporter is not ("otlp" or "none")))
+        {
+            terminal.Error.WriteLine($"warning: {Exporter} {GoText.Quote(other)} is ignored: must be otlp or none");
+        }
+
+        return exporters.Contains("otlp", StringComparer.Ordinal);
+    }
+
+    private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
+    {
+        // The library reads only the general variables, which those for metrics override.
+        foreach (string name in variables.Keys.Where(static key => key.StartsWith(ForMetrics, StringComparison.Ordinal)).ToList())
+        {
+            variables[General + name[ForMetrics.Length..]] = variables[name];
+        }
+
+        string protocol = variables.GetValueOrDefault(General + "PROTOCOL")?.ToLowerInvariant() ?? "grpc";
+        if (protocol is not ("grpc" or "http/protobuf"))
+        {
+            terminal.Error.WriteLine(
+                $"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
+        }
+
+        variables[General + "PROTOCOL"] = variables[ForMetrics + "PROTOCOL"] = protocol;
+        IConfiguration environment = new ConfigurationBuilder().AddInMemoryCollection(variables).Build();
+        return Sdk.CreateMeterProviderBuilder()
+            .ConfigureServices(services => services.AddSingleton(environment))
+            .SetResourceBuilder(ResourceBuilder.CreateEmpty()
+                .AddService("raftsim").AddTelemetrySdk().AddEnvironmentVariableDetector())
+            .AddMeter(ServerMetrics.MeterName)
+            .AddOtlpExporter(options =>
+            {
+                // An endpoint that is set here is used as it is, without the path /v1/metrics.
+                if (variables.GetValueOrDefault(ForMetrics + Endpoint) is { } url)
+                {
+                    options.Endpoint = new Uri(url);
+                }
+            })
+            .Build();
+    }
+
+    private static bool IsUrl(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Scheme: "http" or "https", Host.Length: > 0 };
+}

@@ -1,0 +1,65 @@
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
+using RaftSim.Runtime;
+
+namespace RaftSim.Cli.Hosting;
+
+/// <summary>
+/// Answers SIGHUP: reads the certificates and the access file again, and says what is in use afterwards. A signal that comes
+/// while the servers start is answered once they run.
+/// </summary>
+internal sealed class Reload
+{
+    private readonly Lock _reading = new();
+    private Action? _read;
+    private bool _isWanted;
+
+    /// <summary>Starts to catch the signals.</summary>
+    public Reload(Terminal terminal) =>
+        Interrupted = terminal.CatchAndReload is { } catchBoth ? catchBoth(Run) : terminal.CatchInterruption();
+
+    /// <summary>Cancelled when the servers must stop.</summary>
+    public CancellationToken Interrupted { get; }
+
+    /// <summary>Names what is read from now on.</summary>
+    /// <param name="name">The name in the line that reports the result.</param>
+    /// <param name="events">Prints that line.</param>
+    /// <param name="certificates">The certificates; <see langword="null"/> without TLS.</param>
+    /// <param name="access">The access file.</param>
+    public void Begin(string name, EventLines events, TlsCertificates? certificates, AccessFile access)
+    {
+        lock (_reading)
+        {
+            _read = () => events.Add(name, $"received SIGHUP: {Read(certificates, access)}");
+            if (_isWanted)
+            {
+                _read();
+            }
+        }
+    }
+
+    private static string Read(TlsCertificates? certificates, AccessFile access)
+    {
+        List<string> results = [];
+        if (certificates is not null)
+        {
+            results.Add(certificates.Reload() ? "reloaded the certificates" : "kept the previous certificates");
+        }
+
+        if (access.IsGiven)
+        {
+            results.Add(access.Reload() ? "reloaded the access file" : "kept the previous access file");
+        }
+
+        return results.Count > 0 ? string.Join(", ", results) : "has no certificates and no access file to reload";
+    }
+
+    private void Run()
+    {
+        lock (_reading)
+        {
+            _isWanted = true;
+            _read?.Invoke();
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Options;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
+using RaftSim.Http;
+using RaftSim.Http.Lab;
+using RaftSim.Http.Ui;
+using RaftSim.Runtime;
+using RaftSim.Variables;
+
+namespace RaftSim.Cli.Hosting;
+
+/// <summary>
+/// The web servers of a command, one for each Raft server. They start first, so that a port in use changes no data folder.
+/// Their requests wait for <see cref="Admit"/>.
+/// </summary>
+/// <param name="certificates">The certificates for HTTPS; <see langword="null"/> without TLS.</param>
+/// <param name="access">The settings of access control.</param>
+internal sealed class WebServers(TlsCertificates? certificates, AccessFile access) : IAsyncDisposable
+{
+    private readonly Lock _starting = new();
+    private readonly TaskCompletionSource _admitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private IReadOnlyList<WebApplication> _running = [];
+
+    /// <summary>The scheme of all addresses.</summary>
+    public string Scheme => certificates is { Options.Http: true } ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+
+    /// <summary>The address of each web server, in the order of starting.</summary>
+    public IReadOnlyList<string> Addresses => [.. Volatile.Read(ref _running).Select(AddressOf)];
+
+    /// <summary>Starts a web server. Throws <see cref="UsageException"/> if it cannot listen at the address.</summary>
+    public async Task StartAsync(
+        IOperator server, string listen, SettingValues values, Terminal terminal, ClusterLab? lab = null)
+    {
+        OperatorApiOptions options = ReadOptions(values);
+        options.Certificates = certificates;
+        WebApplication web = OperatorWebHost.Create(
+            server, listen, builder =>
+            {
+                LogLines.Configure(builder.Logging, LogLines.LevelOf(values), terminal);
+                builder.Services.AddSingleton(Options.Create(options));
+                if (lab is not null)
+                {
+                    builder.Services.AddSingleton(lab);
+                }
+            });
+        web.MapVariables(server);
+        if (server is ServerHost host)
+        {
+            web.MapGet("/ready", context => AnswerReadyAsync(host, context));
+        }
+
+        if (lab is not null)
+        {
+            web.MapGroup(PageVariables.LabPrefix).MapVariables(new AnyServer(server, lab));
+        }
+
+        web.Use(next => context => _admitted.Task.IsCompleted ? next(context) : HoldAsync(next, context));
+        try
+        {
+            await web.StartAsync();
+        }
+        catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException)
+        {
+            await web.DisposeAsync();
+            string reason = e is AddressInUseException || e.InnerException is AddressInUseException
+                ? "is in use; choose another address, or stop the process that uses it"
+                : $"cannot be listened on: {(e.InnerException ?? e).Message}";
+            throw new UsageException($"HTTP address {listen} of {server.Name}: {reason}", e);
+        }
+
+        lock (_starting)
+        {
+            Volatile.Write(ref _running, [.. _running, web]);
+        }
+    }
+
+    /// <summary>Lets requests through, because the Raft servers take them now.</summary>
+    public void Admit() => _admitted.TrySetResult();
+
+    /// <summary>Closes the ports at once. The task ends once the requests in progress have been answered.</summary>
+    public Task StopAsync() => Task.WhenAll(_running.Select(web => web.StopAsync()));
+
+    /// <summary>Stops all web servers.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Admit();
+        await StopAsync();
+        foreach (WebApplication web in _running)
+        {
+            await web.DisposeAsync();
+        }
+    }
+
+    // Unlike Nomad's /v1/agent/health, it waits for the log and the vote, so that a rolling update keeps the majority.
+    private static async Task AnswerReadyAsync(ServerHost server, HttpContext context)
+    {
+        RaftHealthCheck check = new(server, RaftHealthCheckExtensions.UsualTimeout);
+        HealthCheckResult result =
+            await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
+        int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
+
+        // The description names servers, and this path needs no token.
+        await Results.Text($"{result.Status}", statusCode: status).ExecuteAsync(context);
+    }
+
+    private async Task HoldAsync(RequestDelegate next, HttpContext context)
+    {
+        await _admitted.Task;
+        await next(context);
+    }
+
+    private OperatorApiOptions ReadOptions(SettingValues values)
+    {
+        OperatorApiOptions options = new() { ServesPrometheus = values.Flag(KnownSettings.HttpPrometheus) };
+        ServerSettings.Set(values, options.Limits);
+        values.Require(options.Limits.Problems());
+        access.Apply(options.Access);
+        string origins = values.TextOrNull(KnownSettings.HttpAllowedOrigins) ?? "";
+        foreach (string origin in origins.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            options.AllowedOrigins.Add(origin);
+        }
+
+        return options.Problems() is []
+            ? options
+            : throw values.Wrong(
+                KnownSettings.HttpAllowedOrigins, "each must be * or SCHEME://HOST[:PORT] such as https://ops.example");
+    }
+
+    private static string AddressOf(WebApplication web) => new Uri(web.Urls.First()).Authority;
+}

@@ -1,0 +1,252 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Threading.Channels;
+
+namespace RaftSim.Cli.Processes;
+
+/// <summary>
+/// The command of <c>var lock</c>, with all processes that it starts. It shares the terminal and the process group of this
+/// program, so that it can read input. Each signal for this program reaches it once.
+/// </summary>
+internal sealed class LockedProcess : IAsyncDisposable
+{
+    // A command may tidy up its terminal before it stops. One that has not stopped after 5 s has refused.
+    private const int PausePolls = 250;
+
+    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(20);
+
+    private readonly Terminal _terminal;
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _interrupted = new();
+    private readonly Channel<int> _caught = Channel.CreateUnbounded<int>();
+    private readonly List<IDisposable> _registrations = [];
+    private GroupWitness? _witness;
+    private Task _passing = Task.CompletedTask;
+    private bool _adoptsOrphans;
+    private Process? _child;
+    private int _signal;
+
+    // Whether a signal has asked for a pause since the last SIGCONT, and whether this program has stopped all processes for it.
+    private bool _mayPause;
+    private bool _hasPaused;
+
+    /// <summary>Prepares a command. Signals are caught after <see cref="CatchSignalsAsync"/>.</summary>
+    public LockedProcess(Terminal terminal) => _terminal = terminal;
+
+    /// <summary>Cancelled by a signal that arrives before the command has started.</summary>
+    public CancellationToken Interrupted => _interrupted.Token;
+
+    /// <summary>The exit code that a shell reports for a program which that signal has ended.</summary>
+    public int InterruptedCode => 128 + _signal;
+
+    /// <summary>
+    /// Ends this process by the signal that has ended the command, if this process has received it, too. A shell aborts its
+    /// script after Ctrl+C only if its child has died from the signal.
+    /// </summary>
+    public void DieLikeCommand(int exitCode)
+    {
+        if (_terminal.IsOfProcess && !OperatingSystem.IsWindows() && exitCode == InterruptedCode
+            && _signal is (Signals.Interrupt or Signals.Terminate or Signals.HangUp))
+        {
+            Signals.Reset(_signal);
+            Signals.Send(Environment.ProcessId, _signal);
+        }
+    }
+
+    /// <summary>Starts to catch signals.</summary>
+    public async Task CatchSignalsAsync()
+    {
+        // Inside another program, the signals and the other children of the process are not ours.
+        int[] signals = _terminal.IsOfProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
+        if (!_terminal.IsOfProcess)
+        {
+            _registrations.Add(_terminal.CatchInterruption().Register(() => Note(Signals.Terminate)));
+        }
+        else if (!OperatingSystem.IsWindows())
+        {
+            Signals.LetChildrenGetBrokenPipe();
+            Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
+            signals = [.. signals, .. Signals.Foreign, .. Signals.Aborting, .. Signals.Pausing, Signals.WindowChange];
+            _witness = new(signals);
+            await _witness.HasSeenAsync(0);
+            _adoptsOrphans = Posix.AdoptOrphans();
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.Child, _ => Living()));
+            _registrations.Add(Signals.Catch(Signals.Continue, Resume));
+        }
+
+        _registrations.AddRange(signals.Select(signal => Signals.Catch(signal, () => Note(signal))));
+        _passing = PassAllAsync();
+    }
+
+    /// <summary>Starts the command. The task ends with it; after a signal, only once its children have ended, too.</summary>
+    public Task<int> RunAsync(ProcessStartInfo start)
+    {
+        lock (_gate)
+        {
+            Interrupted.ThrowIfCancellationRequested();
+            try
+            {
+                _child = Process.Start(start)!;
+            }
+            catch (Win32Exception e)
+            {
+                string cause = Marshal.GetPInvokeErrorMessage(e.NativeErrorCode);
+                throw new UsageException($"{start.FileName}: cannot be started: {cause}", e);
+            }
+        }
+
+        return WaitAsync(_child);
+    }
+
+    /// <summary>Asks all processes to end, and kills those that are left after a time.</summary>
+    public async Task StopAsync(TimeSpan grace)
+    {
+        // Without a list of processes, children can be found only while their parent lives.
+        if (!_adoptsOrphans)
+        {
+            _child!.Kill(entireProcessTree: true);
+            await _child.WaitForExitAsync();
+            return;
+        }
+
+        SendToAll(Signals.Terminate);
+        using CancellationTokenSource over = new(grace, _terminal.Time);
+        await WaitForAllAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        SendToAll(Signals.Kill);
+        await WaitForAllAsync(CancellationToken.None);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        _registrations.ForEach(static registration => registration.Dispose());
+        _caught.Writer.Complete();
+        await _passing;
+        lock (_gate)
+        {
+            _witness?.Dispose();
+            _child?.Dispose();
+            _child = null;
+
+            // A signal that is still on its way must not use the source.
+            _signal = Signals.Kill;
+            _interrupted.Dispose();
+        }
+    }
+
+    private async Task<int> WaitAsync(Process child)
+    {
+        await child.WaitForExitAsync();
+        int code = child.ExitCode;
+
+        // A signal for the whole group may have ended the command before this program has got it.
+        if (Volatile.Read(ref _signal) != 0 || code > 128)
+        {
+            SendToAll(Signals.Terminate);
+            await WaitForAllAsync(CancellationToken.None);
+        }
+
+        return code;
+    }
+
+    private async Task WaitForAllAsync(CancellationToken cancellation)
+    {
+        while (Living().Count > 0)
+        {
+            await Task.Delay(_poll, _terminal.Time, cancellation);
+        }
+    }
+
+    private void Note(int signal)
+    {
+        lock (_gate)
+        {
+            if (Signals.Pausing.Contains(signal))
+            {
+                _mayPause = true;
+            }
+            else if (signal != Signals.WindowChange)
+            {
+                _ = _child is null && _signal == 0 ? _interrupted.CancelAsync() : null;
+                _signal = signal;
+            }
+        }
+
+        _caught.Writer.TryWrite(signal);
+    }
+
+    private async Task PassAllAsync()
+    {
+        await foreach (int signal in _caught.Reader.ReadAllAsync())
+        {
+            bool isOfGroup = _witness is not null && await _witness.HasSeenAsync(signal);
+            lock (_gate)
+            {
+                List<int> receivers = _child is { HasExited: false } ? [_child.Id] : Living();
+                receivers.RemoveAll(id => isOfGroup && Posix.IsInOwnGroup(id));
+                receivers.ForEach(id => Signals.Send(id, signal));
+            }
+
+            _ = Signals.Pausing.Contains(signal) ? PauseWithCommandAsync() : null;
+        }
+    }
+
+    // A stopped program renews no lock. So this one stops only after the command, and takes all other processes with it.
+    private async Task PauseWithCommandAsync()
+    {
+        for (int poll = 0; poll < PausePolls && Volatile.Read(ref _mayPause); poll++)
+        {
+            lock (_gate)
+            {
+                if (_mayPause && (_child is null || Posix.IsStopped(_child.Id)))
+                {
+                    (_mayPause, _hasPaused) = (false, true);
+                    SendToAll(Signals.Stop);
+                    Signals.Send(Environment.ProcessId, Signals.Stop);
+                    return;
+                }
+            }
+
+            await Task.Delay(_poll, _terminal.Time);
+        }
+    }
+
+    private void Resume()
+    {
+        lock (_gate)
+        {
+            List<int> stopped = Living().FindAll(id => _hasPaused || id == _child!.Id);
+            (_mayPause, _hasPaused) = (false, false);
+            stopped.AddRange(_child is null ? [] : [_witness!.Id]);
+            stopped.ForEach(static id => Signals.Send(id, Signals.Continue));
+        }
+    }
+
+    // A process may start another one just before it is stopped or killed. It may also start some to clean up after SIGTERM.
+    private void SendToAll(int signal)
+    {
+        HashSet<int> reached = [];
+        while (Living().FindAll(reached.Add) is { Count: > 0 } more)
+        {
+            more.ForEach(id => Signals.Send(id, signal));
+            if (signal == Signals.Terminate)
+            {
+                return;
+            }
+        }
+    }
+
+    private List<int> Living()
+    {
+        lock (_gate)
+        {
+            return _child switch
+            {
+                null => [],
+                _ when _adoptsOrphans => Posix.Descendants(_child.Id, _witness!.Id).FindAll(id => id != _witness.Id),
+                _ => _child.HasExited ? [] : [_child.Id],
+            };
+        }
+    }
+}

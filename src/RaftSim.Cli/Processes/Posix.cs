@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace RaftSim.Cli.Processes;
+
+/// <summary>What the <c>var</c> commands need from the operating system, and .NET lacks. On Windows it does nothing.</summary>
+internal static partial class Posix
+{
+    private const int SetChildSubreaper = 36;
+    private const int NoHang = 1;
+    private const short ErrorOrHangUp = 8 | 16;
+
+    /// <summary>Makes this process the parent of each descendant whose own parent ends. Returns whether it worked.</summary>
+    public static bool AdoptOrphans() =>
+        OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Control(SetChildSubreaper, 1, 0, 0, 0) == 0;
+
+    /// <summary>Whether a process is in the group of this one, and so gets the same signals from a terminal or a shell.</summary>
+    public static bool IsInOwnGroup(int process) => GroupOf(process) == GroupOf(0);
+
+    /// <summary>Whether a signal has stopped a child of this process.</summary>
+    public static bool IsStopped(int child)
+    {
+        // P_PID, and WNOHANG, WSTOPPED and WNOWAIT. The result begins with a signal's number, which is 0 if nothing was found.
+        int[] result = new int[32];
+        return WaitFor(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
+    }
+
+    /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
+    public static bool IsOutputClosed()
+    {
+        PollRequest output = new() { File = 1 };
+        return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Happened & ErrorOrHangUp) != 0;
+    }
+
+    /// <summary>Returns the living descendants of this process on Linux, and collects the adopted ones that have ended.</summary>
+    /// <param name="awaited">The children whose exit codes .NET collects.</param>
+    public static List<int> Descendants(params int[] awaited)
+    {
+        ILookup<int, (int Id, int Parent, bool HasEnded)> children =
+            Directory.GetDirectories("/proc").SelectMany(Describe).ToLookup(static process => process.Parent);
+        List<int> found = [Environment.ProcessId];
+        for (int i = 0; i < found.Count; i++)
+        {
+            foreach ((int id, _, bool hasEnded) in children[found[i]])
+            {
+                if (!hasEnded)
+                {
+                    found.Add(id);
+                }
+                else if (i == 0 && !awaited.Contains(id))
+                {
+                    _ = Collect(id, 0, NoHang);
+                }
+            }
+        }
+
+        return found[1..];
+    }
+
+    // The file is "ID (NAME) STATE PARENT ...", and the name may have spaces and parentheses.
+    private static (int Id, int Parent, bool HasEnded)[] Describe(string folder)
+    {
+        try
+        {
+            return int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out int id)
+                && File.ReadAllText(folder + "/stat").Split(") ")[^1].Split(' ') is [string state, string parent, ..]
+                ? [(id, int.Parse(parent, CultureInfo.InvariantCulture), state is "Z")]
+                : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getpgid")]
+    private static partial int GroupOf(int process);
+
+    [LibraryImport("libc", EntryPoint = "waitid")]
+    private static partial int WaitFor(int kind, int process, [Out] int[] result, int options);
+
+    [LibraryImport("libc", EntryPoint = "prctl")]
+    private static partial int Control(int option, nuint first, nuint second, nuint third, nuint fourth);
+
+    [LibraryImport("libc", EntryPoint = "waitpid")]
+    private static partial int Collect(int process, nint status, int options);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(ref PollRequest request, nuint count, int milliseconds);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private struct PollRequest
+    {
+        public int File;
+        public short Wanted;
+        public short Happened;
+    }
+}

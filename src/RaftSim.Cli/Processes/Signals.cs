@@ -1,0 +1,102 @@
+using System.Runtime.InteropServices;
+
+namespace RaftSim.Cli.Processes;
+
+/// <summary>The signals of Linux and macOS, by their numbers in signal.h.</summary>
+internal static partial class Signals
+{
+    /// <summary>SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM, which are the same on both.</summary>
+    public const int HangUp = 1, Interrupt = 2, Quit = 3, Kill = 9, Terminate = 15;
+
+    /// <summary>SIGWINCH.</summary>
+    public const int WindowChange = 28;
+
+    private const int BrokenPipe = 13;
+    private const nint DefaultHandler = 0;
+    private const nint IgnoringHandler = 1;
+
+    /// <summary>SIGSTOP.</summary>
+    public static int Stop => OperatingSystem.IsMacOS() ? 17 : 19;
+
+    /// <summary>SIGCONT.</summary>
+    public static int Continue => OperatingSystem.IsMacOS() ? 19 : 18;
+
+    /// <summary>SIGCHLD.</summary>
+    public static int Child => OperatingSystem.IsMacOS() ? 20 : 17;
+
+    /// <summary>SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
+    public static int[] Pausing => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
+
+    /// <summary>SIGTRAP, SIGABRT and SIGSYS. .NET treats them as a crash, even if another process has sent them.</summary>
+    public static int[] Aborting => [5, 6, OperatingSystem.IsMacOS() ? 12 : 31];
+
+    /// <summary>
+    /// SIGUSR1 and the others that mean nothing to this program, but would end it. .NET needs one signal itself: the first
+    /// real-time signal on Linux, and SIGUSR1 on macOS.
+    /// </summary>
+    public static int[] Foreign => (OperatingSystem.IsLinux(), OperatingSystem.IsMacOS()) switch
+    {
+        (true, _) => [10, 12, 14, 16, 24, 25, 26, 27, 29, 30, .. Enumerable.Range(1, 64).Skip(FirstRealTime())],
+        (_, true) => [14, 24, 25, 26, 27, 31],
+        _ => [],
+    };
+
+    /// <summary>Calls an action for a signal, instead of what would happen by default. Windows has only the first four.</summary>
+    public static PosixSignalRegistration Catch(int signal, Action caught) => PosixSignalRegistration.Create(
+        signal switch
+        {
+            HangUp => PosixSignal.SIGHUP,
+            Interrupt => PosixSignal.SIGINT,
+            Quit => PosixSignal.SIGQUIT,
+            Terminate => PosixSignal.SIGTERM,
+            _ => (PosixSignal)signal,
+        },
+        context =>
+        {
+            context.Cancel = true;
+            caught();
+        });
+
+    /// <summary>Sends a signal, unless the process has ended. On Windows it does nothing.</summary>
+    public static void Send(int process, int signal) => _ = OperatingSystem.IsWindows() ? 0 : SendSignal(process, signal);
+
+    /// <summary>Gives a signal its default action. Returns whether it was ignored.</summary>
+    public static bool Reset(int signal) => SetHandler(signal, DefaultHandler) == IgnoringHandler;
+
+    /// <summary>
+    /// Undoes what a parent may have left: blocked signals never arrive, and .NET never sees a child end if SIGCHLD is ignored.
+    /// Must be called before the console is used.
+    /// </summary>
+    public static void ResetInherited()
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            Reset(Child);
+            _ = SetMask(OperatingSystem.IsMacOS() ? 3 : 2, new byte[128], 0);
+        }
+    }
+
+    /// <summary>
+    /// .NET ignores SIGPIPE, and children would inherit that, so that <c>yes | head</c> fails. A handler is not inherited, so
+    /// this sets one that does nothing.
+    /// </summary>
+    public static void LetChildrenGetBrokenPipe()
+    {
+        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out nint idle))
+        {
+            _ = SetHandler(BrokenPipe, idle);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int SendSignal(int process, int signal);
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetHandler(int signal, nint handler);
+
+    [LibraryImport("libc", EntryPoint = "sigprocmask")]
+    private static partial int SetMask(int how, byte[] mask, nint previous);
+
+    [LibraryImport("libc", EntryPoint = "__libc_current_sigrtmin")]
+    private static partial int FirstRealTime();
+}

@@ -1,0 +1,140 @@
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Autopilot;
+using RaftSim.Http.Access;
+using RaftSim.Http.Bodies;
+using RaftSim.Server;
+using static RaftSim.Http.ApiCalls;
+
+namespace RaftSim.Http;
+
+/// <summary>
+/// Answers the first questions of a client: the leader, the members, and the state of the queried server. The paths are
+/// mapped elsewhere.
+/// </summary>
+internal sealed class AgentApi(ApiCalls calls)
+{
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/status/leader", StatusLeaderAsync, AccessRights.None);
+        group.Serve("/v1/status/peers", StatusPeersAsync, AccessRights.None);
+        group.Serve("/v1/agent/members", MembersAsync, AccessRights.NodeRead);
+        group.Serve("/v1/agent/servers", ServersAsync, AccessRights.AgentRead);
+        group.Serve("/v1/agent/self", SelfAsync, AccessRights.AgentRead);
+        group.Serve("/v1/agent/health", HealthAsync, AccessRights.None);
+        group.Serve("/v1/regions", RegionsAsync, AccessRights.None);
+        group.Serve("/v1/nodes", NodesAsync, AccessRights.NodeRead);
+    }
+
+    /// <summary><c>GET /v1/status/leader</c>: returns the Raft address of the leader.</summary>
+    private Task StatusLeaderAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
+        request,
+        stale => new GetRaftConfigurationRequest(stale),
+        reply => Json(request, json => json.Text(LeaderOf(reply)))));
+
+    /// <summary><c>GET /v1/status/peers</c>: returns the Raft addresses of the configuration.</summary>
+    private Task StatusPeersAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
+        request,
+        stale => new GetRaftConfigurationRequest(stale),
+        reply => List(request, reply.Servers.Select(server => server.Address.ToString()))));
+
+    /// <summary><c>GET /v1/regions</c>: returns the only region.</summary>
+    private Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
+        ReadInAnyRegionAsync(request, _ => List(request, [request.Server.Region])));
+
+    /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no clients here that run jobs.</summary>
+    private Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
+    {
+        if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
+        {
+            return Answer.Error(StatusCodes.Status400BadRequest, error);
+        }
+
+        Answer answer = await AskAsync(
+            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, []))
+            .ConfigureAwait(false);
+        if (answer.Status != StatusCodes.Status200OK)
+        {
+            return answer;
+        }
+
+        // The list never changes. A client that watches it would otherwise ask again and again without a pause.
+        if (BlockingRead.WaitOf(request.Query) is ( > 0, var wait))
+        {
+            using CancellationTokenSource end = BlockingRead.EndOf(context);
+            TimeProvider time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
+            await Task.Delay(wait, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        BlockingRead.SetIndex(request, new LogIndex(1));
+        await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
+        return answer;
+    });
+
+    /// <summary><c>GET /v1/agent/members</c>: returns the servers that the queried one knows.</summary>
+    private Task MembersAsync(HttpContext context) => GetAsync(context, request =>
+        ReadInAnyRegionAsync(request, reply => Answer.Json(AgentBody.Members(reply, request))));
+
+    /// <summary><c>GET /v1/agent/servers</c>: returns the Raft addresses of the live servers.</summary>
+    private Task ServersAsync(HttpContext context) => GetAsync(context, request => AskLocallyAsync(request, reply => List(
+        request, reply.Members.Where(member => member.Status == NodeStatus.Alive).Select(member => member.Address.ToString()))));
+
+    /// <summary><c>GET /v1/agent/self</c>: returns the queried server itself, with current metrics.</summary>
+    private Task SelfAsync(HttpContext context) => GetAsync(context, request =>
+        AskLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
+
+    /// <summary>
+    /// <c>GET /v1/agent/health</c>: answers with status 200 if there is a leader, else with 500 and the same body.
+    /// </summary>
+    private Task HealthAsync(HttpContext context) => GetAsync(context, async request =>
+    {
+        IReadOnlyList<string> types = request.Query.All("type");
+        bool asksServer = types.Count == 0 || types.Contains("server", StringComparer.Ordinal);
+        string problem = "";
+        if (asksServer)
+        {
+            Answer wrong = await ReadAsync<RaftConfigurationReply>(
+                request,
+                stale => new GetRaftConfigurationRequest(stale),
+                reply =>
+                {
+                    problem = LeaderOf(reply).Length == 0 ? "no leader" : "";
+                    return default;
+                }).ConfigureAwait(false);
+            if (wrong.Status == StatusCodes.Status500InternalServerError)
+            {
+                problem = Encoding.UTF8.GetString(wrong.Body.Span);
+            }
+            else if (wrong.Status != 0)
+            {
+                return wrong;
+            }
+        }
+
+        return AgentBody.Health(
+            types.Contains("client", StringComparer.Ordinal), asksServer ? problem : null, request.IsPretty);
+    });
+
+    private Task GetAsync(HttpContext context, Func<ApiRequest, Task<Answer>> answer) => calls.ServeAsync(
+        context, request => request.Method is "GET" ? answer(request) : Task.FromResult(WrongMethod));
+
+    // Checks the parameters of a read. The request stays on this server, so its region does not matter.
+    private static Task<Answer> ReadInAnyRegionAsync(ApiRequest request, Func<AgentReply, Answer> answer) =>
+        ReadOptions.TryRead(request.Query, out _, out string error) ? AskLocallyAsync(request, answer) : BadRequest(error);
+
+    private static async Task<Answer> AskLocallyAsync(ApiRequest request, Func<AgentReply, Answer> answer)
+    {
+        GetAgentRequest question = new();
+        return request.Denial ?? AnswerTo(
+            question, await request.Server.RequestAsync(question, request.Context.RequestAborted).ConfigureAwait(false), answer);
+    }
+
+    private static string LeaderOf(RaftConfigurationReply reply) =>
+        reply.Servers.FirstOrDefault(static server => server.IsLeader)?.Address.ToString() ?? "";
+
+    private static Answer List(ApiRequest request, IEnumerable<string> texts) =>
+        Json(request, json => json.Array(texts, json.Text));
+}

@@ -1,0 +1,84 @@
+using System.Globalization;
+using RaftSim.Server;
+
+namespace RaftSim.Http.Bodies;
+
+/// <summary>Writes the body of <c>GET /v1/metrics</c>. Source: Nomad HTTP API, "Metrics".</summary>
+internal static class MetricsBody
+{
+    /// <summary>Returns the body with the current metrics.</summary>
+    public static byte[] Encode(Figures figures, bool pretty) => NomadJson.Reply(pretty, json =>
+    {
+        json.BeginObject();
+        json.Name("Counters");
+        json.BeginArray();
+        if (figures.Leader is { RecentEntries: > 0 and long entries })
+        {
+            // Each entry increments the counter by one.
+            WriteSample(json, Figures.AppliedName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
+        }
+
+        json.EndArray();
+        json.Name("Gauges");
+        json.Array(figures.Gauges, gauge =>
+        {
+            json.BeginObject();
+            WriteLabels(json);
+            json.Text("Name", gauge.Key);
+            json.Real("Value", gauge.Value);
+            json.EndObject();
+        });
+        json.Name("Points");
+        json.BeginArray();
+        json.EndArray();
+        json.Name("PrecisionGauges");
+        json.BeginArray();
+        json.EndArray();
+        json.Name("Samples");
+        json.BeginArray();
+        if (figures.Leader is { RecentContacts: [_, ..] contacts })
+        {
+            WriteSample(json, Figures.ContactsName, Aggregate.Of(contacts));
+        }
+
+        json.EndArray();
+        json.Text("Timestamp", TimeProvider.System.GetUtcNow()
+            .ToString("yyyy-MM-dd HH:mm:ss '+0000 UTC'", CultureInfo.InvariantCulture));
+        json.EndObject();
+    });
+
+    private static void WriteSample(NomadJson json, string name, Aggregate values)
+    {
+        json.Element();
+        json.BeginObject();
+        json.Number("Count", values.Count);
+        WriteLabels(json);
+        json.Real("Max", values.Max);
+        json.Real("Mean", values.Sum / values.Count);
+        json.Real("Min", values.Min);
+        json.Text("Name", name);
+        json.Real("Rate", values.Sum / LeaderFigures.IntervalSeconds);
+        json.Real("Stddev", values.Deviation);
+        json.Real("Sum", values.Sum);
+        json.EndObject();
+    }
+
+    private static void WriteLabels(NomadJson json)
+    {
+        json.Name("Labels");
+        json.BeginObject();
+        json.EndObject();
+    }
+
+    // The standard deviation is that of a sample, as in Nomad.
+    private sealed record Aggregate(long Count, double Sum, double Min, double Max, double Deviation)
+    {
+        public static Aggregate Of(IReadOnlyList<long> values)
+        {
+            double mean = values.Average();
+            double squares = values.Sum(value => (value - mean) * (value - mean));
+            return new(
+                values.Count, values.Sum(), values.Min(), values.Max(), Math.Sqrt(squares / Math.Max(1, values.Count - 1)));
+        }
+    }
+}

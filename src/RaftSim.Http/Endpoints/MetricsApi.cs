@@ -1,0 +1,45 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
+using RaftSim.Http.Bodies;
+
+namespace RaftSim.Http;
+
+/// <summary>
+/// <c>GET /v1/metrics</c>: returns metrics as JSON in Nomad's format, or as Prometheus text.
+/// </summary>
+internal sealed class MetricsApi(ApiCalls calls, OperatorApiOptions options) : IDisposable
+{
+    private readonly Lazy<PrometheusText> _prometheus = new(static () => new PrometheusText());
+
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group) =>
+        group.Serve("/v1/metrics", MetricsAsync, AccessRights.None);
+
+    /// <summary>Handles a request.</summary>
+    private Task MetricsAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method is "GET"
+        ? AnswerAsync(request)
+        : Task.FromResult(ApiCalls.WrongMethod));
+
+    /// <summary>Stops collecting metrics for Prometheus.</summary>
+    public void Dispose()
+    {
+        if (_prometheus.IsValueCreated)
+        {
+            _prometheus.Value.Dispose();
+        }
+    }
+
+    private async Task<Answer> AnswerAsync(ApiRequest request)
+    {
+        if (request.Query.First("format") is not "prometheus")
+        {
+            return Answer.Json(MetricsBody.Encode(await Figures.AskAsync(request).ConfigureAwait(false), request.IsPretty));
+        }
+
+        return options.ServesPrometheus
+            ? await _prometheus.Value.WriteAsync(
+                await Figures.AskAsync(request).ConfigureAwait(false), request.Context.RequestAborted).ConfigureAwait(false)
+            : Answer.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
+    }
+}

@@ -1,0 +1,197 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Autopilot;
+using RaftSim.Http.Access;
+using RaftSim.Http.Go;
+using RaftSim.Http.Bodies;
+using RaftSim.Server;
+using static RaftSim.Http.ApiCalls;
+
+namespace RaftSim.Http;
+
+/// <summary>
+/// Handles the requests of the operator API: checks the parameters in Nomad's order, queries the server, and replies.
+/// </summary>
+internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
+{
+    // The reply to a wrong method on most of these paths, where other APIs use status 405.
+    private static readonly Answer NotFound = Answer.Error(StatusCodes.Status404NotFound, "Invalid method");
+
+    private readonly SharedReads<RaftConfigurationReply> _raftConfiguration = new(
+        stale => new GetRaftConfigurationRequest(stale),
+        (reply, isPretty) => Answer.Json(RaftConfigurationBody.Encode(reply, isPretty)));
+
+    private readonly SharedReads<AutopilotConfigReply> _autopilotConfiguration = new(
+        stale => new GetAutopilotConfigRequest(stale),
+        (reply, isPretty) => Answer.Json(AutopilotConfigurationBody.Encode(reply, isPretty)));
+
+    private readonly SharedReads<AutopilotHealthReply> _autopilotHealth = new(
+        _ => new GetAutopilotHealthRequest(),
+        (reply, isPretty) => Answer.Json(
+            AutopilotHealthBody.Encode(reply.State, isPretty),
+            reply.State is { Healthy: true } ? StatusCodes.Status200OK : StatusCodes.Status429TooManyRequests));
+
+    /// <summary>Adds the paths, with the rights that they need.</summary>
+    public void MapTo(RouteGroupBuilder group)
+    {
+        group.Serve("/v1/operator/raft/configuration", RaftConfigurationAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/peer", RaftPeerAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/transfer-leadership", TransferLeadershipAsync, AccessRights.Management);
+        group.Serve("/v1/operator/raft/", UnknownRaftPathAsync, AccessRights.None);
+        foreach (string folder in new[] { "/v1/operator/autopilot/", "/operator/autopilot/" })
+        {
+            group.Serve(
+                folder + "configuration", AutopilotConfigurationAsync, AccessRights.OperatorRead, AccessRights.OperatorWrite);
+            group.Serve(folder + "health", AutopilotHealthAsync, AccessRights.OperatorRead);
+            group.Serve(folder + "explain", AutopilotExplanationAsync, AccessRights.OperatorRead);
+            group.Serve(folder + "state", AutopilotStateAsync, AccessRights.OperatorRead);
+        }
+    }
+
+    /// <summary><c>GET /v1/operator/raft/configuration</c>.</summary>
+    private Task RaftConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "GET" => _raftConfiguration.ReadAsync(request),
+
+        // This is the only path that answers a wrong method without a text.
+        _ => Task.FromResult(Answer.Empty(StatusCodes.Status405MethodNotAllowed)),
+    });
+
+    /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
+    private Task RaftPeerAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "DELETE" => NamedPeer.ServeAsync(request, toRemove: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
+        _ => Task.FromResult(NotFound),
+    });
+
+    /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
+    private Task TransferLeadershipAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "PUT" or "POST" => NamedPeer.ServeAsync(
+            request, toRemove: false, id => TransferAsync(request, new(id, null)), TransferAsync),
+        _ => Task.FromResult(WrongMethod),
+    });
+
+    /// <summary>Handles every other path below <c>/v1/operator/raft/</c>, with any method.</summary>
+    private Task UnknownRaftPathAsync(HttpContext context) => calls.ServeAsync(context, _ => Task.FromResult(NotFound));
+
+    /// <summary><c>GET</c> and <c>PUT …/autopilot/configuration</c>.</summary>
+    private Task AutopilotConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "GET" => _autopilotConfiguration.ReadAsync(request),
+        "PUT" => request.Denial is { } denial ? Task.FromResult(denial) : SetAutopilotConfigurationAsync(request),
+        _ => Task.FromResult(NotFound),
+    });
+
+    /// <summary>
+    /// <c>GET …/autopilot/health</c>: answers with status 200 if the cluster is healthy, else with 429. The answer
+    /// always comes from the leader; <c>stale</c> is ignored.
+    /// </summary>
+    private Task AutopilotHealthAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "GET" => _autopilotHealth.ReadAsync(request),
+        _ => Task.FromResult(NotFound),
+    });
+
+    /// <summary>
+    /// <c>GET …/autopilot/explain</c>, which Nomad does not have. The answer always comes from the leader; <c>stale</c>
+    /// is ignored.
+    /// </summary>
+    private Task AutopilotExplanationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "GET" => ReadAsync<AutopilotExplanationReply>(
+            request,
+            _ => new GetAutopilotExplanationRequest(),
+            reply => Answer.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
+
+            // Nomad has no such endpoint, so the text is free to name the cause.
+            failure => failure.Kind == ServerErrorKind.NoLeader
+                && failure.Text.StartsWith("No cluster leader: ", StringComparison.Ordinal)
+                ? Answer.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
+        _ => Task.FromResult(NotFound),
+    });
+
+    /// <summary>
+    /// <c>GET …/autopilot/state</c>, as in Consul: always answers with status 200. The answer always comes from the
+    /// leader; <c>stale</c> is ignored.
+    /// </summary>
+    private Task AutopilotStateAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    {
+        "GET" => ReadAsync<AutopilotHealthReply>(
+            request,
+            _ => new GetAutopilotHealthRequest(),
+            reply => Answer.Json(AutopilotStateBody.Encode(reply.State, request.IsPretty))),
+        _ => Task.FromResult(NotFound),
+    });
+
+    private static Task<Answer> RemovePeerAsync(ApiRequest request)
+    {
+        string? id = request.Query.First("id");
+        string? address = request.Query.First("address");
+        if (id is null && address is null)
+        {
+            return BadRequest(
+                "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove");
+        }
+
+        if (id is not null && address is not null)
+        {
+            return BadRequest("Must specify only one of ?id or ?address");
+        }
+
+        return RemoveAsync(request, id, address);
+    }
+
+    private static Task<Answer> RemoveAsync(ApiRequest request, string? id, string? address) =>
+        AskAsync(request, new RemoveServerRequest(id, address), (DoneReply _) => Answer.Empty(StatusCodes.Status200OK));
+
+    private static Task<Answer> TransferAsync(ApiRequest request) =>
+        TransferTarget.TryRead(request.Query, out TransferLeadershipRequest question, out string error)
+            ? TransferAsync(request, question)
+            : BadRequest(error);
+
+    private static Task<Answer> TransferAsync(ApiRequest request, TransferLeadershipRequest question) => AskAsync(
+        request,
+        question,
+        (TransferLeadershipReply reply) => Answer.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
+
+        // This is the only error to which Nomad assigns a code. Errors with a code keep their text when servers forward them.
+        failure => failure.Kind == ServerErrorKind.NotFound ? Answer.Error(StatusCodes.Status400BadRequest, failure.Text) : null);
+
+    // Checks the body before cas, and both before it queries the cluster.
+    private async Task<Answer> SetAutopilotConfigurationAsync(ApiRequest request)
+    {
+        (AutopilotConfig config, Answer? failure) = await bodies
+            .ReadAsync(request.Context, DecodeConfiguration).ConfigureAwait(false);
+        if (failure is { } wrong)
+        {
+            return wrong;
+        }
+
+        ulong? cas = null;
+        if (request.Query.First("cas") is { } text)
+        {
+            if (!Strconv.TryParseUint64(text, out ulong index, out string error))
+            {
+                return Answer.Error(StatusCodes.Status400BadRequest, "Error parsing cas value: " + error);
+            }
+
+            cas = index;
+        }
+
+        SetAutopilotConfigRequest set = new(config, cas) { IsCasShifted = cas > 0 };
+        return await AskAsync(request, set, (SetAutopilotConfigReply reply) =>
+            Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
+    }
+
+    private static (AutopilotConfig Config, Answer? Failure) DecodeConfiguration(Body body)
+    {
+        if (body.Failure is not null)
+        {
+            return (AutopilotConfig.Default, body.Failure);
+        }
+
+        bool isRead = AutopilotConfigurationPayload.TryDecode(body.Bytes.Span, out AutopilotConfig config, out string error);
+        return (config, isRead ? null : body.DecodingFailed(error));
+    }
+}
