@@ -2,17 +2,6 @@ using RaftSim.Cli;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Processes;
 
-// This comes first, because everything before a restart is done twice.
-if (args is ["what-if", ..])
-{
-    if (ShortRunSettings.AddTo(ProcessRestart.Variables()) is { } variables)
-    {
-        ProcessRestart.Run(variables);
-    }
-
-    WarmUp.Begin();
-}
-
 Signals.ResetInherited();
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Threading.Channels;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
@@ -60,14 +61,8 @@ public sealed record Terminal
     /// </summary>
     internal Func<Action, CancellationToken>? CatchAndReload { get; init; }
 
-    /// <summary>
-    /// Starts the program again with the given environment variables, in the same process and with the same arguments. Returns
-    /// only if that is not possible. It is <see langword="null"/> if the program runs inside another one.
-    /// </summary>
-    public Action<IReadOnlyDictionary<string, string>>? Restart { get; init; }
-
     /// <summary>Whether the program has the process to itself, and does not run inside another one.</summary>
-    internal bool IsOfProcess => Restart is not null;
+    internal bool IsOfProcess { get; private init; }
 
     /// <summary>Creates the terminal of this process.</summary>
     /// <param name="interruption">The signals of the process.</param>
@@ -88,11 +83,12 @@ public sealed record Terminal
             Out = Console.IsOutputRedirected ? Plain(Console.OpenStandardOutput()) : Console.Out,
             Error = Console.IsErrorRedirected ? Plain(Console.OpenStandardError()) : Console.Error,
             In = Console.IsInputRedirected ? new StreamReader(Console.OpenStandardInput()) : Console.In,
-            Environment = ProcessRestart.Variables(),
+            Environment = System.Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+                .ToDictionary(static one => (string)one.Key, static one => (string?)one.Value ?? "", StringComparer.Ordinal),
             Folder = CurrentFolder(),
             CatchInterruption = interruption.Catch,
             CatchAndReload = interruption.CatchAndReload,
-            Restart = ProcessRestart.Run,
+            IsOfProcess = true,
             Display = Console.IsOutputRedirected ? null : AnsiConsole.Console,
             Keys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,
             Screen = Console.IsErrorRedirected

@@ -158,7 +158,6 @@ public static class SimulateCommand
             throw new UsageException(error);
         }
 
-        CampaignMemory.Use(request, terminal);
         ShrinkFolder.Make(request.ShrinkFolder, terminal);
         if (arguments.Scenario is { } file)
         {
