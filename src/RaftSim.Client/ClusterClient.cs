@@ -10,6 +10,7 @@ namespace RaftSim.Client;
 public sealed class ClusterClient : IDisposable
 {
     private readonly LockQueues _lockQueues = new();
+    private readonly RequestSender _send;
 
     /// <summary>Creates a client for the HTTP addresses of some servers, or else for those in <c>NOMAD_ADDR</c>.</summary>
     public ClusterClient(params string[] addresses)
@@ -22,7 +23,14 @@ public sealed class ClusterClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         Variables = new(new(options));
+        _send = (method, path, body, cancellation) => Servers.SendAsync(method, path, body, Servers.Usual, cancellation);
     }
+
+    /// <summary>Creates a client whose requests to the operator API have another retry policy.</summary>
+    internal ClusterClient(ServerPool servers, RequestSender send) => (Variables, _send) = (new(servers), send);
+
+    /// <summary>Sends a request, with all its retries.</summary>
+    internal delegate Task<ApiReply> RequestSender(HttpMethod method, string path, string? body, CancellationToken cancellation);
 
     internal VarClient Variables { get; }
 
@@ -159,13 +167,13 @@ public sealed class ClusterClient : IDisposable
         where T : class
     {
         path += stale ? "?stale" : "";
-        ApiReply reply = await Servers.SendAsync(HttpMethod.Get, path, null, Servers.Usual, cancellation).ConfigureAwait(false);
+        ApiReply reply = await _send(HttpMethod.Get, path, null, cancellation).ConfigureAwait(false);
         return reply.Read(read);
     }
 
     private async Task<ApiReply> WriteAsync(HttpMethod method, string path, string? body, CancellationToken cancellation)
     {
-        ApiReply reply = await Servers.SendAsync(method, path, body, Servers.Usual, cancellation).ConfigureAwait(false);
+        ApiReply reply = await _send(method, path, body, cancellation).ConfigureAwait(false);
         return reply.Status is 200 ? reply : throw reply.ToException();
     }
 }

@@ -18,7 +18,8 @@ internal static class KnownServers
     public static async Task<IEnumerable<ServerLabel>> InRaftAsync(
         OperatorClient client, string failure, CancellationToken cancellation)
     {
-        RaftConfiguration raft = await client.ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, failure, cancellation);
+        RaftConfiguration raft =
+            await client.CallAsync(failure, cluster => cluster.GetRaftConfigurationAsync(false, cancellation));
         return raft.Servers.Select(static server => new ServerLabel(server.Id, server.Name, server.Address));
     }
 

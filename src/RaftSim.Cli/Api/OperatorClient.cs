@@ -11,6 +11,10 @@ namespace RaftSim.Cli.Api;
 /// The client as the operator's commands use it: each address gets one attempt, and a failure is a <see cref="UsageException"/>
 /// that begins with the words of Nomad's command.
 /// </summary>
+/// <remarks>
+/// Commands that print a response as the server wrote it, or write it back with fields that this release does not know, use its
+/// JSON. The types of <see cref="ClusterClient"/> would round durations and drop such fields.
+/// </remarks>
 internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
 {
     private const int UploadBufferBytes = 1 << 20;
@@ -32,6 +36,17 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     /// <typeparam name="T">What the body describes.</typeparam>
     public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string failure, CancellationToken cancellation)
         where T : class => ExplainAsync(failure, async () => (await PeekAsync(path, failure, cancellation)).Read(read));
+
+    /// <summary>
+    /// Calls a method of <see cref="ClusterClient"/>, with the retry policy and the error messages of a command.
+    /// </summary>
+    /// <typeparam name="T">The result of the call.</typeparam>
+    public Task<T> CallAsync<T>(string failure, Func<ClusterClient, Task<T>> call) => ExplainAsync(failure, () => call(new(
+        Servers,
+        async (method, path, body, cancellation) =>
+            await SendAsync(method, path, body, failure, cancellation) is var reply && reply.Status is 200
+                ? reply
+                : throw UsageException.Whole(failure + reply.Problem))));
 
     /// <summary>Puts the words of a command before the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>

@@ -7,8 +7,14 @@ public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong In
 {
     internal const string Path = "/v1/operator/raft/configuration";
 
+    /// <summary>The Raft protocol version of each server, in the order of <see cref="Servers"/>.</summary>
+    internal IReadOnlyList<string> Protocols { get; init; } = [];
+
     internal static RaftConfiguration Read(JsonFields json) =>
-        new(JsonFields.Whole(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number);
+        new(JsonFields.Whole(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number)
+        {
+            Protocols = Array.ConvertAll(json[nameof(Servers)].Items, static server => server["RaftProtocol"].Text),
+        };
 }
 
 /// <summary>A server that takes part in Raft.</summary>

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands;
 
@@ -10,7 +11,7 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal static class AutopilotConfigCommands
 {
-    private const string Path = "/v1/operator/autopilot/configuration";
+    private const string Path = AutopilotConfiguration.Path;
 
     // The fields in the order in which they are printed.
     private static readonly Field[] _fields =

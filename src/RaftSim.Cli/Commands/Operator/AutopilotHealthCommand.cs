@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands;
 
@@ -57,7 +58,7 @@ internal static class AutopilotHealthCommand
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         JsonObject health = await client.AskObjectAsync(
-            HttpMethod.Get, "/v1/operator/autopilot/health", "Error querying Autopilot health: ", cancellation, "Servers");
+            HttpMethod.Get, ClusterHealth.Path, "Error querying Autopilot health: ", cancellation, "Servers");
         if (parsed.GetValue(_json))
         {
             IEnumerable<KeyValuePair<string, JsonNode?>> ordered = _order.Where(health.ContainsKey)

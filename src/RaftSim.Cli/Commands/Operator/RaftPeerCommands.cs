@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Client;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
@@ -48,15 +48,15 @@ internal static class RaftPeerCommands
     private static async Task<int> ListAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        string path = "/v1/operator/raft/configuration" + (parsed.GetValue(_stale) ? "?stale" : "");
-        JsonObject reply = await client.AskObjectAsync(
-            HttpMethod.Get, path, "Failed to retrieve raft configuration: ", cancellation, "Servers");
+        RaftConfiguration raft = await client.CallAsync(
+            "Failed to retrieve raft configuration: ",
+            cluster => cluster.GetRaftConfigurationAsync(parsed.GetValue(_stale), cancellation));
         string[][] rows =
         [
-            .. reply["Servers"]!.AsArray().Select(server => (string[])
+            .. raft.Servers.Zip(raft.Protocols, static (peer, protocol) => (string[])
                 [
-                    $"{server!["Node"]}", $"{server["ID"]}", $"{server["Address"]}",
-                    $"{server["Leader"]}" is "true" ? "leader" : "follower", $"{server["Voter"]}", $"{server["RaftProtocol"]}",
+                    peer.Name, peer.Id, peer.Address, peer.IsLeader ? "leader" : "follower", peer.IsVoter ? "true" : "false",
+                        protocol,
                 ])
                 .OrderBy(static row => row[0], StringComparer.Ordinal),
         ];
@@ -78,8 +78,11 @@ internal static class RaftPeerCommands
         }
 
         string id = server?.Id ?? text;
-        await client.AskAsync(
-            HttpMethod.Delete, "/v1/operator/raft/peer?id=" + Uri.EscapeDataString(id), null, Failure, cancellation);
+        await client.CallAsync(Failure, async cluster =>
+        {
+            await cluster.RemovePeerAsync(id, cancellation);
+            return id;
+        });
         terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameAfter(id, text, server)}");
         return 0;
     }
