@@ -1,6 +1,7 @@
 namespace RaftSim.Grpc;
 
 /// <summary>Counts the memory that all calls of a web server hold for one purpose. Thread-safe.</summary>
+/// <remarks>Not a <c>ConcurrencyLimiter</c>: its leases are released whole, and a call returns its bytes in parts.</remarks>
 /// <param name="bytesMax">The limit.</param>
 /// <param name="whole">The budget of which this one is a share.</param>
 internal sealed class ByteBudget(long bytesMax, ByteBudget? whole = null)

@@ -57,7 +57,7 @@ public sealed class SimWorld
         Options = options ?? new SimOptions();
         Options.Validate();
         Rule.Require(Options.Newcomers < servers, nameof(Options.Newcomers), Options.Newcomers, $"must be 0 to {servers - 1}");
-        Timeline = new Timeline(new EventHeap());
+        Timeline = new Timeline();
         Servers = new SimServer[servers];
         Course = new(this);
         Checkers = new(this);

@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Tests;
 
 public sealed class SimNetworkTests
 {
-    private readonly Timeline _timeline = new(new EventHeap());
+    private readonly Timeline _timeline = new();
     private readonly FaultCounts _counts = new();
 
     [Fact]

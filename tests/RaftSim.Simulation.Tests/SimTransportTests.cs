@@ -15,7 +15,7 @@ public abstract class SimTransportConformance : TransportConformance
     private const int Places = 10;
     private const long Limit = 60_000_000_000;
 
-    private readonly Timeline _timeline = new(new EventHeap());
+    private readonly Timeline _timeline = new();
     private readonly ServerAddress[] _addresses =
         [.. Enumerable.Range(0, Places).Select(static i => new ServerAddress($"s{i}:1"))];
     private readonly Action<Envelope>?[] _listening = new Action<Envelope>?[Places];

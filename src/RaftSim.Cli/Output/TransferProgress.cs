@@ -8,6 +8,9 @@ namespace RaftSim.Cli.Output;
 /// Shows how far a large transfer has come: on a terminal in one line that is redrawn and removed at the end, and elsewhere in a
 /// line now and then. Both go to the output for errors. A small transfer shows nothing. Thread-safe.
 /// </summary>
+/// <remarks>
+/// Not Spectre's <c>Progress</c>: that shows from the start of an operation, before it is known whether the transfer is large.
+/// </remarks>
 internal sealed class TransferProgress(Terminal terminal) : IDisposable
 {
     private const long QuietBytesMax = 8 << 20;

@@ -4,6 +4,9 @@ namespace RaftSim.Runtime;
 /// Makes calls that may block or throw, such as those of a logger, in their order on a thread of its own. The caller never waits.
 /// A call that fails, or that finds too many others waiting, is lost and counted. Thread-safe.
 /// </summary>
+/// <remarks>
+/// Not a channel: that wakes its reader through the thread pool, and logging must go on while the pool is starved.
+/// </remarks>
 /// <param name="name">The name of the thread.</param>
 /// <param name="reportLost">Gets the number of lost calls on that thread, once calls succeed again and none waits.</param>
 internal sealed class Courier(string name, Action<long> reportLost)

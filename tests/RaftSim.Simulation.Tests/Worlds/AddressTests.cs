@@ -225,7 +225,7 @@ public sealed class AddressTests
     [Fact]
     public void A_message_in_flight_to_a_server_that_moves_is_lost()
     {
-        Timeline timeline = new(new EventHeap());
+        Timeline timeline = new();
         SimNetwork network = new(timeline, 1, [new("s0:1"), new("s1:1")], new FaultCounts());
         network.Transport(0).TrySend(Message("s0:1", "s1:1"));
         network.Transport(1).TrySend(Message("s1:1", "s0:1"));

@@ -58,8 +58,9 @@ internal readonly record struct SimEvent(
     long Time, ulong Sequence, SimEventKind Kind, int Server, int Incarnation, int Slot);
 
 /// <summary>Virtual time, and the events that are scheduled in it.</summary>
-internal sealed class Timeline(EventHeap queue)
+internal sealed class Timeline
 {
+    private readonly PriorityQueue<SimEvent, Due> _queue = new();
     private ulong _sequence;
 
     /// <summary>Nanoseconds since the start of the world.</summary>
@@ -67,20 +68,16 @@ internal sealed class Timeline(EventHeap queue)
 
     /// <summary>Schedules an event; a time that has passed means now.</summary>
     public void Schedule(long time, SimEventKind kind, int server = 0, int incarnation = 0, int slot = 0) =>
-        queue.Push(new SimEvent(Math.Max(time, Now), ++_sequence, kind, server, incarnation, slot));
+        Add(new SimEvent(Math.Max(time, Now), ++_sequence, kind, server, incarnation, slot));
 
     /// <summary>Moves all events to a later time, except those of one kind.</summary>
     public void Postpone(long span, SimEventKind except)
     {
-        SimEvent[] events = new SimEvent[queue.Count];
-        for (int i = 0; i < events.Length; i++)
-        {
-            events[i] = queue.Pop();
-        }
-
+        SimEvent[] events = [.. _queue.UnorderedItems.Select(static item => item.Element)];
+        _queue.Clear();
         foreach (SimEvent one in events)
         {
-            queue.Push(one.Kind == except ? one : one with { Time = one.Time + span });
+            Add(one.Kind == except ? one : one with { Time = one.Time + span });
         }
     }
 
@@ -90,15 +87,23 @@ internal sealed class Timeline(EventHeap queue)
     /// </summary>
     public bool TryAdvance(long limit, out SimEvent next)
     {
-        if (queue.Count == 0 || queue.Peek().Time > limit)
+        if (!_queue.TryPeek(out _, out Due due) || due.Time > limit)
         {
             Now = Math.Max(Now, limit);
             next = default;
             return false;
         }
 
-        next = queue.Pop();
+        next = _queue.Dequeue();
         Now = next.Time;
         return true;
+    }
+
+    private void Add(in SimEvent scheduled) => _queue.Enqueue(scheduled, new(scheduled.Time, scheduled.Sequence));
+
+    // The order is total, so the run does not depend on how the queue breaks ties.
+    private readonly record struct Due(long Time, ulong Sequence) : IComparable<Due>
+    {
+        public int CompareTo(Due other) => Time == other.Time ? Sequence.CompareTo(other.Sequence) : Time.CompareTo(other.Time);
     }
 }

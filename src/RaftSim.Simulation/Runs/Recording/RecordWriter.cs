@@ -1,4 +1,7 @@
+using System.Buffers;
 using System.Globalization;
+using System.Text;
+using System.Text.Json;
 using RaftSim.Raft;
 using RaftSim.Server;
 
@@ -8,15 +11,27 @@ namespace RaftSim.Simulation.Recording;
 /// Writes a record as JSON: one array for each field of all messages, changes and so on, times as steps from one to the next in
 /// nanoseconds. Page/data.js reads it.
 /// </summary>
-internal sealed class RecordWriter(RunRecord record, TextWriter writer)
+internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 {
-    private readonly JsonOutput _json = new(writer);
     private readonly Lookup<string, int> _places = new(StringComparer.Ordinal);
     private readonly List<string> _texts = [];
 
-    public void Write()
+    /// <summary>Writes a record. The default encoder escapes HTML, so a page can embed the result in a script element.</summary>
+    public static void Write(RunRecord record, TextWriter writer)
     {
-        _json.Open('{');
+        ArrayBufferWriter<byte> bytes = new();
+        using (Utf8JsonWriter json = new(bytes))
+        {
+            new RecordWriter(record, json).Write();
+        }
+
+        writer.Write(Encoding.UTF8.GetString(bytes.WrittenSpan));
+        writer.Write('\n');
+    }
+
+    private void Write()
+    {
+        json.WriteStartObject();
         WriteHead(record.Result ?? record.World.Result);
         WriteKinds();
         WriteLanes();
@@ -26,45 +41,43 @@ internal sealed class RecordWriter(RunRecord record, TextWriter writer)
         WriteRequests();
 
         // Behind all that refer to them.
-        _json.Name("texts");
-        _json.Open('[');
-        _texts.ForEach(_json.Text);
-        _json.Close(']');
-        _json.Close('}');
-        writer.Write('\n');
+        json.WriteStartArray("texts");
+        _texts.ForEach(json.WriteStringValue);
+        json.WriteEndArray();
+        json.WriteEndObject();
     }
 
     private void WriteHead(SimulationResult result)
     {
-        _json.Property("seed", string.Create(CultureInfo.InvariantCulture, $"{result.Seed}"));
-        _json.Property("servers", record.First.Length);
-        _json.Property("from", record.KeptFrom.Nanos);
-        _json.Property("end", result.Elapsed.Nanos);
-        _json.Property("settled", record.SettledAt);
-        _json.Property("whole", record.IsWhole ? 1 : 0);
-        _json.Property("outcome", result.Outcome);
-        _json.Property("traits", result.Traits);
-        _json.Property("replay", result.ReplayCommand);
-        _json.Property("trace", $"{result.TraceHash:x32}");
-        _json.Name("violation");
+        json.WriteString("seed", string.Create(CultureInfo.InvariantCulture, $"{result.Seed}"));
+        json.WriteNumber("servers", record.First.Length);
+        json.WriteNumber("from", record.KeptFrom.Nanos);
+        json.WriteNumber("end", result.Elapsed.Nanos);
+        json.WritePropertyName("settled");
+        json.WriteRawValue(record.SettledAt?.ToString(CultureInfo.InvariantCulture) ?? "null");
+        json.WriteNumber("whole", record.IsWhole ? 1 : 0);
+        json.WriteString("outcome", result.Outcome);
+        json.WriteString("traits", result.Traits);
+        json.WriteString("replay", result.ReplayCommand);
+        json.WriteString("trace", $"{result.TraceHash:x32}");
+        json.WritePropertyName("violation");
         if (result.Violation is not { } violation)
         {
-            _json.Null();
+            json.WriteNullValue();
             return;
         }
 
-        _json.Open('{');
-        _json.Property("at", violation.Time.Nanos);
-        _json.Property("checker", violation.Checker);
-        _json.Property("text", violation.Explanation);
-        _json.Close('}');
+        json.WriteStartObject();
+        json.WriteNumber("at", violation.Time.Nanos);
+        json.WriteString("checker", violation.Checker);
+        json.WriteString("text", violation.Explanation);
+        json.WriteEndObject();
     }
 
     // Each kind of message with the group by which it is shown or hidden.
     private void WriteKinds()
     {
-        _json.Name("kinds");
-        _json.Open('[');
+        json.WriteStartArray("kinds");
         foreach (RaftMessageKind kind in Enum.GetValues<RaftMessageKind>())
         {
             WriteKind(kind.ToString(), GroupOf(kind));
@@ -75,15 +88,15 @@ internal sealed class RecordWriter(RunRecord record, TextWriter writer)
             WriteKind(kind.ToString(), GroupOf(kind));
         }
 
-        _json.Close(']');
+        json.WriteEndArray();
     }
 
     private void WriteKind(string name, string group)
     {
-        _json.Open('[');
-        _json.Text(name);
-        _json.Text(group);
-        _json.Close(']');
+        json.WriteStartArray();
+        json.WriteStringValue(name);
+        json.WriteStringValue(group);
+        json.WriteEndArray();
     }
 
     private static string GroupOf(RaftMessageKind kind) => kind switch
@@ -108,68 +121,63 @@ internal sealed class RecordWriter(RunRecord record, TextWriter writer)
     {
         LaneChange[] changes =
             [.. record.First.Select(change => change with { Time = record.KeptFrom.Nanos }), .. record.Changes];
-        _json.Name("lanes");
-        _json.Open('{');
-        _json.Steps("t", changes, change => change.Time);
-        _json.Column("s", changes, change => change.Server);
-        _json.Column("state", changes, change => (long)change.State);
-        _json.Column("term", changes, change => (long)change.Term.Value);
-        _json.Column("commit", changes, change => (long)change.Commit.Value);
-        _json.Column("last", changes, change => (long)change.Last.Value);
-        _json.Column("lastTerm", changes, change => (long)change.LastTerm.Value);
-        _json.Column("durable", changes, change => (long)change.Durable.Value);
-        _json.Column("leader", changes, change => change.Leader);
-        _json.Column("vote", changes, change => change.Vote);
-        _json.Close('}');
-        _json.Name("pauses");
-        _json.Open('{');
-        _json.Steps("t", record.Pauses, pause => pause.Time);
-        _json.Column("d", record.Pauses, pause => pause.Until - pause.Time);
-        _json.Column("s", record.Pauses, pause => pause.Server);
-        _json.Close('}');
+        json.WriteStartObject("lanes");
+        json.WriteDeltas("t", changes, change => change.Time);
+        json.WriteColumn("s", changes, change => change.Server);
+        json.WriteColumn("state", changes, change => (long)change.State);
+        json.WriteColumn("term", changes, change => (long)change.Term.Value);
+        json.WriteColumn("commit", changes, change => (long)change.Commit.Value);
+        json.WriteColumn("last", changes, change => (long)change.Last.Value);
+        json.WriteColumn("lastTerm", changes, change => (long)change.LastTerm.Value);
+        json.WriteColumn("durable", changes, change => (long)change.Durable.Value);
+        json.WriteColumn("leader", changes, change => change.Leader);
+        json.WriteColumn("vote", changes, change => change.Vote);
+        json.WriteEndObject();
+        json.WriteStartObject("pauses");
+        json.WriteDeltas("t", record.Pauses, pause => pause.Time);
+        json.WriteColumn("d", record.Pauses, pause => pause.Until - pause.Time);
+        json.WriteColumn("s", record.Pauses, pause => pause.Server);
+        json.WriteEndObject();
     }
 
     private void WriteCluster()
     {
         ClusterChange[] changes = record.Cluster.Kept(record.KeptFrom.Nanos);
-        _json.Name("cluster");
-        _json.Open('{');
-        _json.Steps("t", changes, change => change.Time);
-        _json.Column("s", changes, change => change.Leader);
-        _json.Column("healthy", changes, change => change.IsHealthy ? 1 : 0);
-        _json.Column("tolerance", changes, change => change.Tolerance);
-        _json.Column("members", changes, change => PlaceOf(change.Members));
-        _json.Close('}');
+        json.WriteStartObject("cluster");
+        json.WriteDeltas("t", changes, change => change.Time);
+        json.WriteColumn("s", changes, change => change.Leader);
+        json.WriteColumn("healthy", changes, change => change.IsHealthy ? 1 : 0);
+        json.WriteColumn("tolerance", changes, change => change.Tolerance);
+        json.WriteColumn("members", changes, change => PlaceOf(change.Members));
+        json.WriteEndObject();
         Tape<AppliedChange> applied = record.Cluster.Applied;
-        _json.Name("applied");
-        _json.Open('{');
-        _json.Steps("t", applied, change => change.Time);
-        _json.Column("s", applied, change => change.Server);
-        _json.Column("index", applied, change => (long)change.Index.Value);
-        _json.Close('}');
+        json.WriteStartObject("applied");
+        json.WriteDeltas("t", applied, change => change.Time);
+        json.WriteColumn("s", applied, change => change.Server);
+        json.WriteColumn("index", applied, change => (long)change.Index.Value);
+        json.WriteEndObject();
     }
 
     private void WriteMessages()
     {
         Tape<RecordedMessage> messages = record.Messages.Tape;
-        _json.Name("messages");
-        _json.Open('{');
-        _json.Steps("t", messages, message => message.Time);
-        _json.Column("d", messages, message => message.End - message.Time);
-        _json.Column("from", messages, message => message.From);
-        _json.Column("to", messages, message => message.To);
-        _json.Column("k", messages, message => message.Kind);
-        _json.Column("fate", messages, message => (long)message.Fate);
-        _json.Column("why", messages, message => PlaceOf(message.Why));
-        _json.Column("term", messages, message => (long)message.Term.Value);
-        _json.Column("index", messages, message => (long)message.Index.Value);
-        _json.Column("logTerm", messages, message => (long)message.LogTerm.Value);
-        _json.Column("commit", messages, message => (long)message.Commit.Value);
-        _json.Column("hint", messages, message => (long)message.Hint.Value);
-        _json.Column("n", messages, message => message.Entries);
-        _json.Column("reject", messages, message => message.Reject ? 1 : 0);
-        _json.Column("x", messages, message => PlaceOf(message.Text));
-        _json.Close('}');
+        json.WriteStartObject("messages");
+        json.WriteDeltas("t", messages, message => message.Time);
+        json.WriteColumn("d", messages, message => message.End - message.Time);
+        json.WriteColumn("from", messages, message => message.From);
+        json.WriteColumn("to", messages, message => message.To);
+        json.WriteColumn("k", messages, message => message.Kind);
+        json.WriteColumn("fate", messages, message => (long)message.Fate);
+        json.WriteColumn("why", messages, message => PlaceOf(message.Why));
+        json.WriteColumn("term", messages, message => (long)message.Term.Value);
+        json.WriteColumn("index", messages, message => (long)message.Index.Value);
+        json.WriteColumn("logTerm", messages, message => (long)message.LogTerm.Value);
+        json.WriteColumn("commit", messages, message => (long)message.Commit.Value);
+        json.WriteColumn("hint", messages, message => (long)message.Hint.Value);
+        json.WriteColumn("n", messages, message => message.Entries);
+        json.WriteColumn("reject", messages, message => message.Reject ? 1 : 0);
+        json.WriteColumn("x", messages, message => PlaceOf(message.Text));
+        json.WriteEndObject();
     }
 
     private void WriteFaults()
@@ -180,37 +188,34 @@ internal sealed class RecordWriter(RunRecord record, TextWriter writer)
             strike.Place = place++;
         }
 
-        _json.Name("strikes");
-        _json.Open('{');
-        _json.Steps("t", record.Strikes, strike => strike.Time);
-        _json.Column("d", record.Strikes, strike => strike.End - strike.Time);
-        _json.Column("name", record.Strikes, strike => PlaceOf(FaultCounts.NameOf(strike.Decision.Fault)));
-        _json.Column("no", record.Strikes, strike => (long)strike.Decision.Number);
-        _json.Close('}');
-        _json.Name("notes");
-        _json.Open('{');
-        _json.Steps("t", record.Notes, note => note.Time);
-        _json.Column("k", record.Notes, note => (long)note.Kind);
-        _json.Column("s", record.Notes, note => note.Server);
-        _json.Column("strike", record.Notes, note => note.Strike?.Place ?? -1);
-        _json.Column("x", record.Notes, note => PlaceOf(note.Text));
-        _json.Close('}');
+        json.WriteStartObject("strikes");
+        json.WriteDeltas("t", record.Strikes, strike => strike.Time);
+        json.WriteColumn("d", record.Strikes, strike => strike.End - strike.Time);
+        json.WriteColumn("name", record.Strikes, strike => PlaceOf(FaultCounts.NameOf(strike.Decision.Fault)));
+        json.WriteColumn("no", record.Strikes, strike => (long)strike.Decision.Number);
+        json.WriteEndObject();
+        json.WriteStartObject("notes");
+        json.WriteDeltas("t", record.Notes, note => note.Time);
+        json.WriteColumn("k", record.Notes, note => (long)note.Kind);
+        json.WriteColumn("s", record.Notes, note => note.Server);
+        json.WriteColumn("strike", record.Notes, note => note.Strike?.Place ?? -1);
+        json.WriteColumn("x", record.Notes, note => PlaceOf(note.Text));
+        json.WriteEndObject();
     }
 
     private void WriteRequests()
     {
         Tape<SimRequest> requests = record.Requests;
-        _json.Name("requests");
-        _json.Open('{');
-        _json.Steps("t", requests, request => request.AskedAt.Nanos);
-        _json.Column("d", requests, request => request.AnsweredAt is { } at ? at.Nanos - request.AskedAt.Nanos : -1);
-        _json.Column("id", requests, request => (long)request.Id);
-        _json.Column("s", requests, request => request.Server);
-        _json.Column("outcome", requests, request => (long)RequestWords.OutcomeOf(request));
-        _json.Column("index", requests, request => request.Reply is CommandReply command ? (long)command.Index.Value : 0);
-        _json.Column("x", requests, request => PlaceOf(Tracer.Gist(request.Request)));
-        _json.Column("reply", requests, request => request.Reply is { } reply ? PlaceOf(RequestWords.Gist(reply)) : -1);
-        _json.Close('}');
+        json.WriteStartObject("requests");
+        json.WriteDeltas("t", requests, request => request.AskedAt.Nanos);
+        json.WriteColumn("d", requests, request => request.AnsweredAt is { } at ? at.Nanos - request.AskedAt.Nanos : -1);
+        json.WriteColumn("id", requests, request => (long)request.Id);
+        json.WriteColumn("s", requests, request => request.Server);
+        json.WriteColumn("outcome", requests, request => (long)RequestWords.OutcomeOf(request));
+        json.WriteColumn("index", requests, request => request.Reply is CommandReply command ? (long)command.Index.Value : 0);
+        json.WriteColumn("x", requests, request => PlaceOf(Tracer.Gist(request.Request)));
+        json.WriteColumn("reply", requests, request => request.Reply is { } reply ? PlaceOf(RequestWords.Gist(reply)) : -1);
+        json.WriteEndObject();
     }
 
     // Texts that come again and again are there once; negative: none.

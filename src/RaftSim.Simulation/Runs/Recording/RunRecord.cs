@@ -93,7 +93,7 @@ public sealed class RunRecord
     public void WriteJson(TextWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
-        new RecordWriter(this, writer).Write();
+        RecordWriter.Write(this, writer);
     }
 
     /// <summary>Assigns the record to a world.</summary>
